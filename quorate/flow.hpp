@@ -84,11 +84,10 @@ using result_t = typename run_signature<decltype(&Flow::run)>::result;
 /// The name under which a result is stored and converted to JSON. Empty for void, and for a type that has none.
 template <class Value>
 [[nodiscard]] std::string result_name() {
-  if constexpr (std::is_void_v<Value>)
-    return {};
-  else if constexpr (std::is_integral_v<Value> && !std::is_same_v<Value, bool>)
+  if constexpr (std::is_integral_v<Value> && !std::is_same_v<Value, bool>)
     return message_name<std::conditional_t<std::is_signed_v<Value>, std::int64_t, std::uint64_t>>();
-  else if constexpr (protobuf_message<Value> || caf::detail::is_complete<caf::type_name<Value>> ||
+  else if constexpr (protobuf_message<Value> ||
+                     (!std::is_void_v<Value> && caf::detail::is_complete<caf::type_name<Value>>) ||
                      requires { std::string_view{Value::message_name}; })
     return message_name<Value>();
   else

@@ -171,7 +171,7 @@ private:
 
   /// Adds the handler of a message that comes back to this actor, unless it has one.
   template <class Sent, class Handle>
-  void add_returned(const std::string& type, Handle handle) {
+  void add_returned(const std::string& type, const Handle& handle) {
     if (find(type) != nullptr)
       return;
     auto& handler = handlers.emplace_back();

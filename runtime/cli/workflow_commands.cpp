@@ -151,9 +151,10 @@ int run_workflow_signal(const invocation& args) {
 
 int run_workflow_result(const invocation& args) {
   constexpr std::uint64_t wait_ms_max = 50'000;
-  const auto settings = workflow_settings(args);
+  constexpr std::uint64_t margin_ms = 2'000;
+  auto settings = workflow_settings(args);
   // The node must report that the run is pending before this client gives up on it.
-  for (auto left_ms = std::max<std::uint64_t>(settings.timeout_ms / 10 * 9, 1); left_ms > 0;) {
+  for (auto left_ms = std::exchange(settings.timeout_ms, settings.timeout_ms + margin_ms); left_ms > 0;) {
     const auto wait_ms = std::min(left_ms, wait_ms_max);
     left_ms -= wait_ms;
     const auto query = run_query(args.text("key"), {{"timeout_ms", std::to_string(wait_ms)}});

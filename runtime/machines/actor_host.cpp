@@ -36,9 +36,6 @@ std::vector<access_need> actor_needs(access_verb verb, std::string_view request)
   const auto envelope = parse_envelope(request);
   if (!envelope)
     return {};
-  if (verb == access_verb::read)
-    if (auto ranges = workflow_list_needs(*envelope))
-      return std::move(*ranges);
   auto key = qualified_key(*envelope);
   if (envelope->key)
     return {access_need::key(verb, key)};
@@ -217,6 +214,14 @@ std::vector<access_need> actor_host::needs_to_ask(std::string_view request) cons
   if (request == lease_request_tag)
     return {{access_verb::observe}};
   return actor_needs(access_verb::read, request);
+}
+
+std::optional<std::vector<access_need>> actor_host::alternative_needs_to_ask(std::string_view request,
+                                                                             const principal_view&,
+                                                                             const store_view&) const {
+  // Not in `needs_to_ask`, where a range of one key would confine the list to that key's shard.
+  const auto envelope = parse_envelope(request);
+  return envelope ? workflow_list_needs(*envelope) : std::nullopt;
 }
 
 feature_set actor_host::features() const {

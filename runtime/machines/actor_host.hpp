@@ -66,9 +66,7 @@ public:
   revised_needs_in_state(const command_view& command, const store_view& state,
                          std::uint32_t level) const override;
   [[nodiscard]] std::optional<std::vector<access_need>>
-  alternative_needs_to_ask(std::string_view, const principal_view&, const store_view&) const override {
-    return std::nullopt;
-  }
+  alternative_needs_to_ask(std::string_view request, const principal_view&, const store_view&) const override;
 
   [[nodiscard]] std::vector<event_rows> events() const override;
   [[nodiscard]] event_redactor redactor_of(service_id service) const override;

@@ -66,7 +66,7 @@ public:
   }
 
   [[nodiscard]] replay_result run() && {
-    // NOLINTNEXTLINE(cert-err52-cpp,modernize-avoid-setjmp-longjmp): see `leave`
+    // See `leave`.
     if (setjmp(way_out_) == 0)
       call_function();
     if (next_ < recorded_.size() && result_.how != ending::waits && result_.how != ending::stopped &&
@@ -100,7 +100,7 @@ public:
       stop("restart_with needs the workflow's input, " + flow_.input_type + ", and has got " + type + ".");
     if (input.size() > limits::run_bytes_max)
       stop("The input of restart_with exceeds 1 MiB.");
-    if (cancel_waits_)
+    if (run_.cancel_requested())
       leave(ending::cancelled, run_.cancel_reason());
     leave(ending::restarted, std::move(input));
   }
@@ -177,11 +177,11 @@ private:
   [[noreturn]] void leave(ending how, std::string text = {}) {
     end(how, std::move(text));
     if (++interrupts_ <= caught_interrupts_max)
-      throw flow_interrupt{};  // NOLINT(hicpp-exception-baseclass)
+      throw flow_interrupt{};
     // A loop around `catch (...)` would block every replica for ever. The jump leaks the function's variables instead.
     result_.how = ending::stopped;
     result_.text = "The workflow catches the exception of a waiting step in a loop. Do not use catch (...).";
-    std::longjmp(way_out_, 1);  // NOLINT(cert-err52-cpp,modernize-avoid-setjmp-longjmp)
+    std::longjmp(way_out_, 1);
   }
 
   [[noreturn]] void stop(std::string why) { leave(ending::stopped, std::move(why)); }
@@ -197,7 +197,7 @@ private:
     if (step.has_caller())
       caller_ = &step.caller();
     if (step.cancelled())
-      throw cancelled{run_.cancel_reason()};  // NOLINT(hicpp-exception-baseclass)
+      throw cancelled{run_.cancel_reason()};
     std::vector<step_outcome> outcomes;
     outcomes.reserve(static_cast<std::size_t>(step.outcomes_size()));
     for (const auto& one : step.outcomes())

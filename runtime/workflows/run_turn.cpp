@@ -110,9 +110,7 @@ void run_turn::begin_journal(std::string input) {
   run_.set_id(effects_.random().next() | 1U);
   run_.set_version(call_.version);
   run_.set_restarted_ms(now_ms_);
-  run_.clear_cancel_requested();
-  run_.clear_cancel_delivered();
-  run_.clear_cancel_reason();
+  ENSURE(!run_.cancel_requested(), "a cancelled run begins again");
 }
 
 bool run_turn::start() {
@@ -127,6 +125,8 @@ bool run_turn::start() {
   auto waiter = effects_.defer_answer();
   if (!waiter)
     return is_new_;
+  if (waiter->to().SerializeAsString() == waiter->from().SerializeAsString())
+    throw rejection{"A run cannot call its own key, because it would wait for itself."};
   if (has_ended(run_)) {
     answer_waiter(std::move(*waiter));
     return false;
@@ -245,6 +245,7 @@ bool run_turn::retry(const workflow_wire::Control& request) {
     step->set_due_ms(now_ms_ + step->due_ms() - step->began_ms());
     step->set_began_ms(now_ms_);
   }
+  is_retry_ = run_.status() == workflow_wire::STOPPED;
   run_.set_status(workflow_wire::RUNNING);
   run_.clear_reason();
   // An operator may have deleted the timer.
@@ -319,7 +320,8 @@ void run_turn::handle_exception(const replay_result& replayed) {
   if (effects_.is_for_client() && is_new_)
     std::rethrow_exception(replayed.exception);
   // Only timers and messages reach the log, so after a client's command the run's timer meets the exception again.
-  if (effects_.is_for_client())
+  // An operator who retries must learn the result at once.
+  if (effects_.is_for_client() && !is_retry_)
     return;
   effects_.log("a run of the workflow " + quoted(call_.actor) +
                " has stopped at an exception: " + replayed.text);

@@ -55,6 +55,7 @@ private:
   workflow_wire::Run& run_;
   std::uint64_t now_ms_;
   bool is_new_ = false;
+  bool is_retry_ = false;
   bool has_replayed_ = false;  ///< a `rejection` now comes from one of the replay's effects
 };
 

@@ -12,7 +12,8 @@ enum class sent_by : std::uint8_t { client_command, client_query, cluster };
 
 /// `handle` takes the decoded Request and the call, and returns the encoded response.
 template <class Request, class Handle>
-message_handler& add_handler(replicated_actor& actor, std::string_view name, sent_by sender, Handle handle) {
+message_handler& add_handler(replicated_actor& actor, std::string_view name, sent_by sender,
+                             const Handle& handle) {
   auto& handler = actor.handlers.emplace_back();
   handler.name = name;
   handler.response_name = "struct";

@@ -9,11 +9,11 @@ using namespace store;
 using namespace std::chrono_literals;
 
 template <class Response>
-Response checked(caf::expected<Response> response) {
+Response checked(const caf::expected<Response>& response) {
   if (!response)
     throw std::runtime_error{quorate::error_message(response.error())};
   if constexpr (!std::is_void_v<Response>)
-    return std::move(*response);
+    return *response;
 }
 
 /// Runs one of the client's commands, and returns what it prints.

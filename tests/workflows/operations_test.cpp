@@ -46,6 +46,22 @@ TEST_CASE("a cancellation waits for an open question, and interrupts one step") 
   CHECK(!o.cluster.call(o.runs, quorate::cancel_run{"other"}));
 }
 
+TEST_CASE("a cancelled run does not begin again") {
+  office o{[](const Begin& begin, quorate::flow& flow) -> std::string {
+    try {
+      flow.sleep(1h);
+    } catch (const quorate::cancelled&) {
+      flow.send<accounts>("bank", Add{"ada", 1});
+    }
+    flow.restart_with(begin);
+  }};
+  o.start("a");
+  REQUIRE(o.cluster.call(o.runs, quorate::cancel_run{"a", "enough"}));
+  CHECK(o.result("a") == "run_cancelled: enough");
+  o.cluster.run_until_idle();
+  CHECK(o.add("ada", 0) == 1);
+}
+
 TEST_CASE("a bug in the target stops the run, and a retry asks again") {
   office o{[](const Begin&, quorate::flow& flow) {
     const auto results = flow.ask_all<accounts>("bank", std::vector<Halve>{{"ada"}, {"bob"}}, 1min);
@@ -86,6 +102,7 @@ TEST_CASE("a release that cannot replay a run stops it, and loses neither its si
     const auto run = o.show(std::to_string(i));
     CHECK(run.status == run_status::stopped);
     CHECK_MESSAGE(contains(run.reason, faulty[i].second), run.reason);
+    CHECK(o.cluster.call(o.runs, quorate::retry_run{std::to_string(i)})->status == run_status::stopped);
   }
   o.deploy(pay_and_wait);
   for (std::size_t i = 0; i < faulty.size(); ++i) {

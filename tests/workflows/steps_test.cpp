@@ -89,6 +89,7 @@ TEST_CASE("time and random numbers are the same in each replay") {
 TEST_CASE("a fan-out returns its results in the order of the questions") {
   office o{[](const Begin& begin, quorate::flow& flow) {
     std::vector<Add> questions;
+    questions.reserve(static_cast<std::size_t>(begin.number));
     for (std::int64_t i = 0; i < begin.number; ++i)
       questions.push_back({"n" + std::to_string(i), i - 1});
     std::string all;
@@ -176,14 +177,16 @@ TEST_CASE("a run calls others, also those that have ended or fail") {
       return text_of(flow.caller());
     }
     std::string all;
-    for (const auto& result : flow.call_all<script>("script", {{"old", 1}, {"new", 1}, {"bad", -1}}))
+    for (const auto& result :
+         flow.call_all<script>("script", {{"old", 1}, {"new", 1}, {"bad", -1}, {"parent"}}))
       all += (result ? *result : result.reason()) + ";";
     return all;
   }};
   o.start("old");
   CHECK(o.result("old") == "0  -");
   o.start("parent");
-  CHECK(o.result("parent") == "0  -;4 script parent;negative;");
+  CHECK(o.result("parent") ==
+        "0  -;4 script parent;negative;A run cannot call its own key, because it would wait for itself.;");
 }
 
 TEST_CASE("restart_with keeps the signals, and a long journal spans pages") {
