@@ -22,18 +22,25 @@ foreach(source IN LISTS sources)
 endforeach()
 
 # As who wants that many commands a second from the C++ client would.
+quorate_fast_allocation(checkout_load)
 quorate_fast_allocation(client_load)
 quorate_fast_allocation(effects_load)
 quorate_fast_allocation(length_load)
+quorate_fast_allocation(orders_load)
 quorate_fast_allocation(pools_load)
 quorate_fast_allocation(steady_load)
 quorate_fast_allocation(typed_load)
+
+# They include a sample's header.
+foreach(program IN ITEMS checkout_load orders_load)
+  target_include_directories(${program} PRIVATE "${PROJECT_SOURCE_DIR}")
+endforeach()
 
 set(whats compare failover client kv sync sync-costs length steady typed)
 set(programs compare failover client_load kv_load sync_load sync_costs length_load steady_load typed_load)
 # The programs that start whole clusters, through the script that people call.
 add_dependencies(failover http_load slow_reads)
-add_dependencies(typed_load streams_load effects_load actor_node)
+add_dependencies(typed_load streams_load effects_load orders_load checkout_load actor_node)
 foreach(what program IN ZIP_LISTS whats programs)
   add_dependencies(${program} node_runtime)
   add_test(NAME bench_${what}_smoke

@@ -25,9 +25,9 @@ Usage: tests/bench/run.sh docs|etcd|wan|compare|failover|slow-member|client|kv|s
   sync-costs the messages of each sync strategy, in the simulator
   length     ten million entries: appends, mid-log reads, memory, restarts, catch-up of an empty node
   steady     tail latency at half load, throughput after 24 freezes, local reads at one node
-  typed      replicated actors: a handle compared with the byte API, messages, timers, waits and workers;
+  typed      replicated actors: a handle compared with the byte API, messages, timers, waits, workers and workflows;
              fails if a goal of its table is missed.
-             Select parts with -- --only=handle,messages,timers,wait,workers,busy,lateness
+             Select parts with -- --only=handle,messages,timers,wait,workers,busy,lateness,checkout,steps
   pools      pools and singletons: CPU per call beside plain CAF, scaling, a burst, a rolling restart, a singleton's pauses and
              overload; fails if a goal is missed. Select rows with -- --only=cpu,scale,burst,rolling,pause,overload
   growth     CPU time of costly key-value requests at two sizes, and memory of stalled watchers; fails above the bounds
@@ -182,7 +182,7 @@ case "$what" in
   kv) programs=(kv_load) ;;
   length) programs=(length_load) ;;
   steady) programs=(steady_load) ;;
-  typed) programs=(typed_load effects_load) ;;
+  typed) programs=(typed_load effects_load orders_load checkout_load) ;;
   pools) programs=(pools_load quorate_command) ;;
   growth | admission | backup) programs=(quorate_command) ;;
   scale) programs=(quorate_command http_load) ;;

@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Measures replicated actors: handles, messages, timers, waits and workers."""
+"""Measures replicated actors: handles, messages, timers, waits, workers and workflows."""
 import argparse
 import json
 import os
+import statistics
 import subprocess
 import sys
 from pathlib import Path
@@ -16,9 +17,10 @@ BUILD = Path(os.environ.get("QUORATE_BUILD", ROOT / "build/release")).resolve()
 Rows = list[list[str]]
 
 
-def run_load(options: argparse.Namespace, *arguments: str | Path) -> dict[str, float]:
+def run_load(options: argparse.Namespace, *arguments: str | Path,
+             program: str = "effects_load") -> dict[str, float]:
     smoke = ["--smoke"] if options.smoke else []
-    command = [BUILD / "tests/bench/effects_load", *smoke, options.protocol, *arguments]
+    command = [BUILD / "tests/bench" / program, *smoke, options.protocol, *arguments]
     figures: dict[str, float] = json.loads(subprocess.check_output(command))
     return figures
 
@@ -76,7 +78,41 @@ def workers(options: argparse.Namespace, report: Report) -> Rows:
     return [rate_row("events with four workers / with one", run_load(options, "workers"), report, 3)]
 
 
+def order_cpu_us(shop: "subprocess.Popen[str]", count: int) -> float:
+    """Has the program complete a round of orders, and returns the CPU time of one."""
+    assert shop.stdin and shop.stdout
+    print(count, file=shop.stdin, flush=True)
+    line = shop.stdout.readline()
+    if not line:
+        raise subprocess.CalledProcessError(shop.wait(), shop.args)
+    return float(line)
+
+
+def checkout(options: argparse.Namespace, report: Report) -> Rows:
+    def start(program: str) -> "subprocess.Popen[str]":
+        return subprocess.Popen([BUILD / "tests/bench" / program, options.protocol],
+                                stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+
+    count, rounds = (100, 1) if options.smoke else (4000, 11)
+    with start("checkout_load") as flows:
+        order_cpu_us(flows, count // 10)  # ends its start before the other's begins
+        with start("orders_load") as actors:
+            order_cpu_us(actors, count // 10)
+            pairs = [(order_cpu_us(flows, count), order_cpu_us(actors, count)) for _ in range(rounds)]
+    measured, baseline = (statistics.median(side) for side in zip(*pairs))
+    ratio = statistics.median(one / max(other, 1) for one, other in pairs)
+    return [["CPU of an order in `checkout` / in `orders`", f"{measured:.0f} µs", f"{baseline:.0f} µs",
+             report.goal(ratio, at_most=1.25)]]
+
+
+def steps(options: argparse.Namespace, report: Report) -> Rows:
+    figures = run_load(options, "steps", program="checkout_load")
+    return [cpu_row("CPU of a step with 1,000,000 waiting runs / with 1,000",
+                    figures["measured"], figures["baseline"], report)]
+
+
 PARTS = {part.__name__: part for part in (handle, streams, messages, timers, wait, workers, busy, lateness)}
+PARTS |= {part.__name__: part for part in (checkout, steps)}
 
 
 def main() -> int:

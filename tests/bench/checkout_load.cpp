@@ -1,0 +1,122 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Measures the CPU time of workflows for typed.py: of an order in samples/checkout, as orders_load does, or of one step.
+//
+// Usage: checkout_load PROTOCOL
+//        checkout_load [--smoke] PROTOCOL steps
+#include "samples/checkout/checkout.hpp"
+#include "tests/bench/parts/order_load.hpp"
+
+struct Watch {
+  std::string device;
+  QUORATE_FIELDS(Watch, device)
+};
+struct Heartbeat {
+  std::string device;
+  QUORATE_FIELDS(Heartbeat, device)
+};
+QUORATE_MESSAGE_BLOCK(1, Watch, Heartbeat)
+
+namespace {
+
+using quorate::bench::actor_cluster;
+using quorate::bench::median;
+
+struct shop_of_workflows {
+  using book = quorate::workflow<store::checkout>;
+  using amounts = store::amounts;
+  using add = store::Add;
+  using place = store::Place;
+  using pay = store::Pay;
+  using reserved = store::Reserved;
+  using mail = store::SendMail;
+  static constexpr const char* name = "checkout";
+
+  static caf::actor handle(quorate::cluster_access& cluster) {
+    return caf::actor_cast<caf::actor>(cluster.workflow<store::checkout>(name));
+  }
+  static void serve_mail(quorate::cluster_access& cluster, const caf::actor& worker,
+                         quorate::consumer_options options) {
+    cluster.serve_tasks<store::checkout, mail>(name, "mailer", worker, options);
+  }
+};
+
+/// It restarts after each signal, so that a run's journal has the same length however often the run was chosen.
+struct watchdog {
+  using signals = quorate::messages<Heartbeat>;
+  static std::string key(const Watch& watch) { return watch.device; }
+  static std::string key(const Heartbeat& beat) { return beat.device; }
+
+  void run(const Watch& watch, quorate::flow& flow) const {
+    if (flow.receive<Heartbeat>(std::chrono::days{1}))
+      flow.restart_with(watch);
+  }
+};
+
+/// Sends a Message to the runs with the numbers `choose(0)` to `choose(count - 1)`, in a closed loop.
+template <class Message>
+void send_to_runs(quorate::cluster_access& cluster, std::int64_t count,
+                  const std::function<std::uint64_t(std::int64_t)>& choose) {
+  const auto handle = cluster.workflow<watchdog>("watchdog");
+  std::int64_t sent = 0;
+  caf::error failure;
+  std::function<void(caf::event_based_actor*)> send_next = [&](caf::event_based_actor* self) {
+    if (sent == count || failure)
+      return;
+    const auto fail = [&failure](const caf::error& error) { failure = error; };
+    auto request = self->request(handle, caf::infinite, Message{std::to_string(choose(sent++))});
+    if constexpr (std::is_same_v<Message, Watch>)
+      request.then([&send_next, self](bool) { send_next(self); }, fail);
+    else
+      request.then([&send_next, self] { send_next(self); }, fail);
+  };
+  const caf::scoped_actor waiter{cluster.system()};
+  waiter->wait_for(cluster.system().spawn([&](caf::event_based_actor* self) {
+    for (std::int64_t i = 0; i < quorate::bench::actor_requests_open; ++i)
+      send_next(self);
+  }));
+  if (failure)
+    throw std::runtime_error{quorate::error_message(failure)};
+}
+
+void measure_steps(caf::actor_system& system, const std::string& protocol, bool smoke) {
+  const std::array<std::int64_t, 2> waiting{smoke ? 1'000 : 1'000'000, smoke ? 10 : 1'000};
+  const std::int64_t steps = smoke ? 500 : 10'000;
+  std::array clusters{actor_cluster{system, protocol, {}}, actor_cluster{system, protocol, {}}};
+  for (std::size_t side = 0; side < 2; ++side)
+    send_to_runs<Watch>(clusters.at(side).remote(), waiting.at(side),
+                        [](std::int64_t number) { return static_cast<std::uint64_t>(number); });
+  quorate::prng random{1};
+  std::array<std::vector<double>, 2> cpu_us;
+  for (int round = 0; round < (smoke ? 1 : 11); ++round)
+    for (std::size_t side = 0; side < 2; ++side) {
+      auto& cluster = clusters.at(side);
+      const auto any_run = [&](std::int64_t) {
+        return random.below(static_cast<std::uint64_t>(waiting.at(side)));
+      };
+      cpu_us.at(side).push_back(
+          cluster.cpu_us_each(steps, [&] { send_to_runs<Heartbeat>(cluster.remote(), steps, any_run); }));
+    }
+  std::cout << R"({"measured":)" << median(cpu_us[0]) << R"(,"baseline":)" << median(cpu_us[1]) << "}\n";
+}
+
+void measure(caf::actor_system& system, const std::vector<std::string>& arguments) {
+  auto words = arguments;
+  const auto smoke = std::erase(words, "--smoke") > 0;
+  if (words.size() == 2 && words[1] == "steps")
+    return measure_steps(system, words[0], smoke);
+  if (arguments.size() != 1 || smoke)
+    throw std::invalid_argument{"usage: checkout_load PROTOCOL | checkout_load [--smoke] PROTOCOL steps"};
+  quorate::bench::measure_orders<shop_of_workflows>(system, words[0]);
+}
+
+std::vector<quorate::replicated_actor> actors() {
+  auto all = store::actors();
+  all.push_back(quorate::make_workflow<watchdog>("watchdog"));
+  return all;
+}
+
+}  // namespace
+
+int main(int argc, char** argv) {
+  return quorate::bench::run_actor_load(argc, argv, actors, measure);
+}
