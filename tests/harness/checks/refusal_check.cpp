@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "actors/limits.hpp"
+#include "runtime/replicated/actor_request.hpp"
 #include "tests/harness/checks/checks.hpp"
 #include "tests/harness/core/transcript.hpp"
 
@@ -34,7 +35,9 @@ public:
 
   void returned(const operation& op) override {
     // A machine refuses what was ordered: it was executed, and has changed nothing. An edge refuses for its size only what is larger.
-    const auto by_machine = op.code == errc::invalid_command ||
+    const auto by_handler =
+        op.code == errc::precondition_failed && op.argument.starts_with(static_cast<char>(actor_service));
+    const auto by_machine = op.code == errc::invalid_command || by_handler ||
                             (op.code == errc::too_large && op.argument.size() <= limits::command_bytes_max);
     if (op.kind != request_kind::write || op.fate() != fate::refused || by_machine)
       return;

@@ -278,6 +278,18 @@ void returns_as_rejection(effects& out, const role_identity&) {
   });
 }
 
+void omits_caller(effects& out, const role_identity&) {
+  change_deliveries(out, [](token, Request& request) {
+    for (auto& letter : *request.mutable_deliver()->mutable_letters())
+      letter.clear_from();
+  });
+}
+
+void workflows_without_callers(bank_options& how) {
+  in_replica<omits_caller>(how);
+  how.workflows = true;
+}
+
 /// Once the courier knows the number of shards, it takes a Deliver for executed as soon as it is sent.
 void acknowledges_early(effects& out, const role_identity& who) {
   courier_replies forged;
@@ -316,6 +328,7 @@ constexpr bank_mutant all_bank_mutants[] = {
     {"a balance is lost", "money", in_machine<loses_balance>, busy},
     {"a cursor moves with an old epoch", "consumers", in_machine<old_epoch_moves_cursor>, busy},
     {"retention passes a cursor", "events", in_machine<retention_passes_cursor>, busy},
+    {"a Deliver names no caller", "callers", workflows_without_callers, busy},
 };
 
 }  // namespace

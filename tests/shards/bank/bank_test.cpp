@@ -6,6 +6,7 @@
 #include "tests/known_seeds.hpp"
 #include "tests/shards/bank/bank_mutants.hpp"
 #include "tests/shards/bank/bank_shapes.hpp"
+#include "tests/shards/bank/payments_mutants.hpp"
 #include "tests/tier.hpp"
 
 #include <doctest/doctest.h>
@@ -82,10 +83,39 @@ TEST_CASE("no message of the bank runs under an older version than its sender's"
     CHECK(explore_bank(3, rolling_restart, {.upgrades = true})["bank: version 2"] > 0);
 }
 
+TEST_CASE("the bank's questions and workflows keep their invariants under every fault") {
+  if (is_replay())
+    return;
+  const bank_options how{.workflows = true};
+  auto reached = explore_bank(
+      10, [](std::uint64_t seed) { return any_faults(seed, protocol_of(seed).name); }, how);
+  for (const auto& [event, count] : explore_bank(4, unsteady, how))
+    reached[event] += count;
+  if (run_options_of_environment().counted)
+    return;
+  for (const std::string event :
+       {"COMPLETED", "FAILED", "CANCELLED", "TERMINATED", "an account gets a reply", "a question fails",
+        "a question times out", "a stopped run continues", "a signal is received", "a task is repeated",
+        "a task succeeds", "a call returns", "a run compensates", "a run restarts"})
+    CHECK_MESSAGE(reached["payments: " + event] > 0, "no seed reaches this: " << event);
+}
+
+TEST_CASE("the bank's runs follow their histories when a shard is restored") {
+  if (!is_replay())
+    CHECK(explore_bank(3, restored_shard, {.workflows = true})["shards: a shard is restored"] > 0);
+}
+
+TEST_CASE("the bank's runs keep their versions through a rolling upgrade") {
+  if (!is_replay())
+    CHECK(explore_bank(2, rolling_restart, {.upgrades = true, .workflows = true})["payments: version 2"] > 0);
+}
+
 TEST_CASE("every mutant of the bank is caught") {
   if (is_replay())
     return;
-  for (const auto& mutant : bank_mutants()) {
+  std::vector mutants(bank_mutants().begin(), bank_mutants().end());
+  std::ranges::copy(payments::payment_mutants(), std::back_inserter(mutants));
+  for (const auto& mutant : mutants) {
     const auto name = "bank: " + std::string{mutant.name};
     SUBCASE(name.c_str()) {
       bank_options how;
@@ -101,7 +131,7 @@ TEST_CASE("every mutant of the bank is caught") {
       });
       CHECK_MESSAGE(caught, "not caught by the check " << std::string{mutant.expected});
       // The failure must come from the mutant.
-      how = {.late_holds = how.late_holds, .upgrades = how.upgrades};
+      how = {.late_holds = how.late_holds, .upgrades = how.upgrades, .workflows = how.workflows};
       const auto sound = run_bank(mutant.shape(last), protocol_of(last), how);
       CHECK_MESSAGE(sound.ok, sound.failure);
     }

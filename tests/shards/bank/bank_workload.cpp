@@ -7,6 +7,7 @@
 #include "runtime/shards/shard_scope.hpp"
 #include "runtime/state/machine_view.hpp"
 #include "tests/shards/bank/bank_audit.hpp"
+#include "tests/shards/bank/payments_workload.hpp"
 
 #include <algorithm>
 
@@ -159,19 +160,10 @@ public:
     return std::make_unique<group_check>(result, whole_, central_, workers_);
   }
   [[nodiscard]] std::string work_left(const store_view& machine_rows, duration calendar) const override {
-    const auto head = read_effects_head(*actors_rows(machine_rows));
-    if (head.letters() > 0)
-      return "messages";
-    if (head.timers() == 0)
-      return {};
-    const std::chrono::milliseconds due{effect_rows::number_in(head.first_timer())};
-    return due < calendar + timers_awaited_for ? "a timer that should have run" : "";
+    return pending_effects(*actors_rows(machine_rows), calendar);
   }
 
 private:
-  static std::string draw_account(bool central, prng& random) {
-    return (central ? "c" : "a") + std::to_string(random.below(central ? 2 : 6));
-  }
   [[nodiscard]] std::string draw_routing_key(prng& random) const {
     return actor_name(central_) + "/" + draw_account(central_, random);
   }
@@ -243,6 +235,20 @@ void count_steps(std::span<const group_books> groups, report& to) {
 
 }  // namespace
 
+std::string draw_account(bool central, prng& random) {
+  return (central ? "c" : "a") + std::to_string(random.below(central ? 2 : 6));
+}
+
+std::string pending_effects(const store_view& rows, duration calendar) {
+  const auto head = read_effects_head(rows);
+  if (head.letters() > 0)
+    return "messages";
+  if (head.timers() == 0)
+    return {};
+  const std::chrono::milliseconds due{effect_rows::number_in(head.first_timer())};
+  return due < calendar + timers_awaited_for ? "a timer that should have run" : "";
+}
+
 scenario with_bank(scenario plan) {
   plan.keyspaces.resize(1);
   plan.keyspaces.front().name = bank_keyspace;
@@ -258,6 +264,8 @@ scenario with_bank(scenario plan) {
 }
 
 report run_bank(const scenario& plan, const protocol& ordering, bank_options how) {
+  if (how.workflows)
+    return payments::run_payments(plan, ordering, std::move(how));
   bank_run whole{std::move(how), bounds_of(plan)};
   whole.how.simulation.work = [&whole] { return std::make_unique<bank_clients>(whole); };
   whole.how.simulation.drive = [&whole](cluster&, sim_context& context) { whole.context = &context; };

@@ -2,6 +2,7 @@
 // Runs the bank in the simulator.
 #pragma once
 
+#include "runtime/replicated/actor_definition.hpp"
 #include "tests/harness/sim/simulator.hpp"
 
 namespace quorate::testing::bank {
@@ -14,7 +15,15 @@ struct bank_options {
   double late_holds = 2;
   /// Nodes that start after the first fault run version 2 of the actors.
   bool upgrades = false;
+  /// Runs the askers and workflows of payments.hpp instead of the accounts of bank.hpp.
+  bool workflows = false;
+  /// With `workflows`, changes each actor of each replica.
+  std::function<void(replicated_actor&)> damage_actor = {};
 };
+
+[[nodiscard]] std::string draw_account(bool central, prng& random);
+/// Returns `workload::work_left` for the rows of the actors' service.
+[[nodiscard]] std::string pending_effects(const store_view& rows, duration calendar);
 
 /// Returns the scenario with the bank in group 0 and in the first keyspace, and without drops, users and subscribers.
 [[nodiscard]] scenario with_bank(scenario plan);

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Compares the notes of the bank's askers and workflows with a sequential model.
+#pragma once
+
+#include "runtime/effects/workflows.pb.h"
+#include "tests/harness/core/check.hpp"
+#include "tests/shards/bank/payments.hpp"
+
+namespace quorate::testing::bank::payments {
+
+/// A Note, with what its event says about it.
+struct dated_note : Note {
+  std::string key;
+  bool is_of_payment = false;
+  std::int64_t time_ms = 0;
+};
+
+/// One group's final state.
+struct group_notes {
+  std::vector<dated_note> notes;  ///< in the order of their events
+  std::int64_t balance = 0;
+  workflow_wire::Listing payments;
+  effect_wire::DeadLetters dead;
+};
+
+/// What the scenario allows to conclude.
+struct audit_scope {
+  bool is_whole = true;  ///< no group has lost a part of its history, or was paused
+  bool has_right_clocks = true;
+};
+
+/// The checks "ends", "signals", "tasks", "cancellations", "versions", "timers", "late replies", "callers", "questions",
+/// "money" and "progress".
+void audit_payments(std::span<const group_notes> groups, audit_scope scope, verdict& result);
+
+}  // namespace quorate::testing::bank::payments

@@ -1,0 +1,144 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "tests/shards/bank/payments_mutants.hpp"
+
+#include "runtime/effects/effect_rows.hpp"
+#include "runtime/effects/workflow_requests.hpp"
+#include "runtime/workflows/run_store.hpp"
+#include "tests/shards/bank/bank_shapes.hpp"
+#include "tests/shards/bank/payments.hpp"
+
+namespace quorate::testing::bank::payments {
+
+namespace {
+
+/// One message that is about to be handled.
+struct handling {
+  const handler_call& call;
+  const message_handler& handler;
+  std::string message;  ///< what the handler gets
+  int times = 1;        ///< how often it runs
+
+  [[nodiscard]] bool is_for_payment(std::string_view type) const {
+    return call.actor == payment_name && handler.name == type;
+  }
+  /// Lets `change` edit the stored run, if there is one.
+  void edit_run(const std::function<void(run_store&)>& change) const {
+    if (run_store stored{call}; stored.exists()) {
+      change(stored);
+      stored.save();
+    }
+  }
+};
+
+template <void (*Defect)(handling&), bool Upgrades = false>
+void in_handlers(bank_options& how) {
+  how.workflows = true;
+  how.upgrades = Upgrades;
+  how.damage_actor = [](replicated_actor& actor) {
+    for (auto& handler : actor.handlers)
+      handler.run = [sound = handler](const handler_call& call) {
+        handling next{call, sound, std::string{call.message}};
+        Defect(next);
+        auto changed = call;
+        changed.message = next.message;
+        std::optional<std::string> response{std::in_place};
+        for (; next.times > 0; --next.times)
+          response = sound.run(changed);
+        return response;
+      };
+  };
+}
+
+template <int Times>
+void reply_arrives(handling& next) {
+  if (next.handler.name == reply_name(message_name<Book>()))
+    next.times = Times;
+}
+
+void ended_run_is_terminated(handling& next) {
+  if (next.is_for_payment(workflow_messages::terminate))
+    next.edit_run([](run_store& stored) { stored.run().set_status(workflow_wire::RUNNING); });
+}
+
+void refund_is_empty(handling& next) {
+  if (next.handler.name != message_name<Book>())
+    return;
+  auto booking = decode_value<Book>(next.message).value_or(Book{});
+  if (booking.head.id % ids_per_round == slot::refund)
+    booking.amount = 0;
+  next.message = encode_value(booking);
+}
+
+void signal_is_stored_twice(handling& next) {
+  if (next.is_for_payment(message_name<Approve>()))
+    next.times = 2;
+}
+
+void repeated_failure_counts(handling& next) {
+  if (!next.is_for_payment(workflow_messages::task_done))
+    return;
+  auto answer = effect_rows::parse<effect_wire::Answer>(next.message);
+  next.edit_run([&](run_store& stored) {
+    if (const auto* step = stored.open_step())
+      answer.mutable_ticket()->set_attempt(step->items(0).attempt());
+  });
+  next.message = answer.SerializeAsString();
+}
+
+void version_follows_group(handling& next) {
+  if (next.is_for_payment(workflow_messages::wake))
+    next.edit_run([&](run_store& stored) { stored.run().set_version(next.call.version); });
+}
+
+void answer_names_no_run(handling& next) {
+  if (!next.is_for_payment(workflow_messages::answer))
+    return;
+  auto answer = effect_rows::parse<effect_wire::Answer>(next.message);
+  next.edit_run([&](run_store& stored) {
+    answer.mutable_ticket()->set_run(stored.run().id());
+    if (const auto* step = stored.open_step())
+      answer.mutable_ticket()->set_digest(step->items(0).digest());
+  });
+  next.message = answer.SerializeAsString();
+}
+
+void retry_ends_wait(handling& next) {
+  if (next.is_for_payment(workflow_messages::retry))
+    next.edit_run([](run_store& stored) {
+      if (auto* step = stored.open_step(); step != nullptr && step->due_ms() != 0)
+        step->set_due_ms(1);
+    });
+}
+
+void cancellation_is_dropped(handling& next) {
+  if (next.is_for_payment(workflow_messages::cancel))
+    next.times = 0;
+}
+
+void review_never_wakes(handling& next) {
+  if (next.call.actor == review_name && next.handler.name == workflow_messages::wake)
+    next.times = 0;
+}
+
+constexpr bank_mutant all_payment_mutants[] = {
+    {"a reply arrives twice", "questions", in_handlers<reply_arrives<2>>, busy},
+    {"a reply is lost", "questions", in_handlers<reply_arrives<0>>, busy},
+    {"a termination ends a run again", "ends", in_handlers<ended_run_is_terminated>, busy},
+    {"a compensation books nothing", "money", in_handlers<refund_is_empty>, busy},
+    {"a signal is stored twice", "signals", in_handlers<signal_is_stored_twice>, busy},
+    {"a repeated failure of a task counts", "tasks", in_handlers<repeated_failure_counts>, busy},
+    {"a run takes its group's version", "versions", in_handlers<version_follows_group, true>,
+     rolling_restart},
+    {"a reply names no run", "late replies", in_handlers<answer_names_no_run>, busy},
+    {"a retry ends a wait", "timers", in_handlers<retry_ends_wait>, busy},
+    {"a cancellation is dropped", "cancellations", in_handlers<cancellation_is_dropped>, busy},
+    {"a called run never wakes", "progress", in_handlers<review_never_wakes>, busy},
+};
+
+}  // namespace
+
+std::span<const bank_mutant> payment_mutants() {
+  return all_payment_mutants;
+}
+
+}  // namespace quorate::testing::bank::payments
