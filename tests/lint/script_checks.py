@@ -23,8 +23,10 @@ def flake8(files: list[Path]) -> str:
 
 
 def mypy(files: list[Path]) -> str:
-    return findings(execute(debian_tool("mypy"), "--config-file=", "--strict", "--follow-imports=silent",
-                            "--cache-dir", os.devnull, *files))
+    # Samples import the Python client.
+    return findings(execute("env", f"MYPYPATH={ROOT / 'samples/python'}", debian_tool("mypy"),
+                            "--config-file=", "--strict", "--follow-imports=silent", "--cache-dir",
+                            os.devnull, *files))
 
 
 def shellcheck(path: Path) -> str:

@@ -106,6 +106,12 @@ EXPECTED = {
     **{f"{method} /actors/{table}": (ADMINS,) for method in ("GET", "DELETE")
        for table in ("timers", "inbox", "outbox", "dead_letters", "consumers")},
     **{f"POST /actors/{action}": (ADMINS,) for action in ("retry", "skip", "pause", "resume", "reset_time")},
+    # workflows_test.py checks the grants.
+    **{f"{method} /workflows/{{name}}{rest}": (KNOWN, "/workflows/missing" + rest.format(message="Pay"))
+       for method, rest in [("GET", "/run"), ("GET", "/result"), ("GET", "/runs"), ("POST", ""),
+                            ("POST", "/signals/{message}"), ("POST", "/cancel"), ("POST", "/tasks")]},
+    **{f"POST /workflows/{{name}}/{action}": (ADMINS, f"/workflows/missing/{action}")
+       for action in ("retry", "terminate")},
     "DELETE /pools/{name}/fences": (ADMINS, "/pools/missing/fences"),
     "PUT /kv/{name}": (WRITE_SHOP, "/kv/shop%2Fa", "1"),
     "GET /kv/{name}": (READ_SHOP, "/kv/shop%2Fa"),
@@ -138,10 +144,11 @@ def in_keyspace(route, allowed, target=None, body=None):
 
 
 DATA_ROUTES = ("/append_log", "/log", "/command", "/query", "/actors", "/kv", "/txn", "/watch", "/compact",
-               "/history", "/leases", "/pools")
+               "/history", "/leases", "/pools", "/workflows")
 EXPECTED |= dict(in_keyspace(route, *row) for route, row in EXPECTED.items()
                  if "/" + route.split("/")[1] in DATA_ROUTES)
 EXPECTED["GET /actors/status"] = (OBSERVERS,)
+EXPECTED["GET /workflows"] = (KNOWN,)
 EXPECTED["GET /pools"] = (OBSERVERS,)
 EXPECTED["POST /pools/{name}/{message}"] = (KNOWN, "/pools/missing/Render")
 

@@ -119,13 +119,15 @@ class HttpTest(WorkflowCase):
         for user, verbs, prefix in [("ada", ["read", "write"], "trip/ada"), ("viewer", ["read"], "trip/"),
                                     ("worker", ["read", "write"], "trip/"), ("other", ["read"], "errand/")]:
             grant = {"verbs": verbs, "service": "actors", "keyspace": "trips", "prefix": prefix}
-            self.node.ok("PUT", "/access/roles/" + user, {"grants": [grant]})
+            one_key = {"verbs": ["read"], "service": "actors", "keyspace": "trips", "key": "trip/bob2"}
+            grants = [grant, one_key] if user == "ada" else [grant]
+            self.node.ok("PUT", "/access/roles/" + user, {"grants": grants})
             self.node.ok("PUT", "/access/users/" + user, {"roles": [user]})
             tokens[user] = self.node.ok("POST", "/access/tokens", {"user": user}).json()["token"]
         keys = ["ada1", "ada2", "ada3", "bob1", "bob2"]
         for key in keys:
             self.confirmed(key, 1)
-        for user, readable in ("ada", keys[:3]), ("viewer", keys):
+        for user, readable in ("ada", keys[:3] + ["bob2"]), ("viewer", keys):
             listed, start = [], ""
             while start is not None:
                 page = self.call("GET", f"{TRIP}/runs?limit=2&from={start}", token=tokens[user])
@@ -223,6 +225,11 @@ class OperatorTest(WorkflowCase):
         self.assertRegex(self.cli("workflow", "show", "trip", "a"), r'receive Confirm\t.*\{"trip":"a"\}')
         self.cli("workflow", "cancel", "trip", "c", "--reason=too late")
         self.assertIn("too late", self.cli("workflow", "result", "trip", "c", code=1))
+        self.cli("workflow", "start", "trip", json.dumps({"trip": "d"}))
+        self.assertIn("has not ended", self.cluster.cli(
+            "--timeout=500ms", "workflow", "result", "trip", "d").stderr.decode())
+        self.cli("workflow", "terminate", "trip", "d", "--reason=given up")
+        self.assertIn("given up", self.cli("workflow", "result", "trip", "d", code=1))
         self.assertNotIn(b"workflow_stopped", self.cluster.cli("doctor").stdout)
 
     def test_runs_continue_after_a_paused_restore(self):

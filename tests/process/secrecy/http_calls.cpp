@@ -256,6 +256,9 @@ bool is_for_limited_users(const http_page& page, http_method method) {
   // A worker needs all keys of an actor.
   if (path == "/actors/{name}/lease" || path == "/actors/{name}/consumer")
     return false;
+  // The twins have no workflows, whose runs carry the time. tests/scenarios/workflows_test.py checks their grants.
+  if (path.starts_with("/workflows/"))
+    return false;
   // The twins have no pools, and a call reads no data.
   if (path == "/pools/{name}/{message}")
     return false;
