@@ -91,6 +91,7 @@ public:
 
   /// `add` opens a reader of the key. Returns microseconds per event beside the readers, and beside none.
   std::string compare(bool puts, const std::function<void(const std::string& key)>& add) {
+    std::this_thread::sleep_for(smoke_ ? 0s : 3s);  // until earlier readers are gone
     const auto alone = cpu_us(puts);
     for (auto i = 0; i < (smoke_ ? 20 : 10'000); ++i)
       add("quiet" + std::to_string(i));
@@ -115,8 +116,6 @@ public:
     // A reader that has ended would cost nothing either.
     write(open_connection{node_.http_port(1)}, puts, "quiet7");
     readers[7].expect("quiet7\",");
-    readers.clear();
-    std::this_thread::sleep_for(smoke_ ? 0s : 3s);
     return result;
   }
 
@@ -181,12 +180,13 @@ int main(int argc, char** argv) try {
   config.set("caf.scheduler.max-threads", 1);
   caf::actor_system system{config};
   rig node{smoke, arguments.back()};
+  // The waits come last, because the node keeps them until their timeout, even if their clients have closed.
   std::cout << R"({"http_streams":)" << node.compare_http(false, "GET /actors/rooms/events?key=KEY")
-            << R"(,"http_waits":)"
+            << R"(,"http_watches":)" << node.compare_http(true, "GET /watch?key=KEY") << R"(,"followers":)"
+            << node.compare_followers(system) << R"(,"http_waits":)"
             << node.compare_http(false, "POST /actors/rooms/Post?wait_for=Post&timeout_ms=60000",
                                  R"({"count":0,"room":"KEY"})")
-            << R"(,"http_watches":)" << node.compare_http(true, "GET /watch?key=KEY") << R"(,"followers":)"
-            << node.compare_followers(system) << "}\n";
+            << "}\n";
   return 0;
 } catch (const std::exception& e) {
   std::cerr << "streams_load: " << e.what() << "\n";
