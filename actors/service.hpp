@@ -15,6 +15,9 @@ using service_id = std::uint8_t;
 
 inline constexpr service_id append_log_service = 0;
 inline constexpr service_id key_value_service = 1;
+/// A command for this service wraps a command for another one, behind a header of this size.
+inline constexpr service_id sequence_service = 3;
+inline constexpr std::size_t sequence_header_bytes = 18;
 inline constexpr service_id own_services_from = 64;  ///< below: those that come with Quorate
 
 /// Whether the state machine of this name consists of services, so that each request begins with a service's ID.

@@ -287,8 +287,8 @@ void shell_core::read(read_effect&& effect) {
 }
 
 void shell_core::measure(const measure_effect& effect) {
-  // These metrics, such as the Raft term, describe group 0.
-  if (environment_->measure && !in_shard())
+  // These metrics, such as the Raft term, describe group 0. A diverged state needs attention in any group.
+  if (environment_->measure && (!in_shard() || effect.name == "quarantines"))
     environment_->measure(effect);
 }
 

@@ -4,6 +4,7 @@
 #include "actors/access.hpp"
 #include "actors/user_name.hpp"
 #include "actors/wording.hpp"
+#include "runtime/access/workflow_message_names.hpp"
 
 #include <algorithm>
 
@@ -11,16 +12,14 @@ namespace quorate {
 
 namespace {
 
-constexpr std::string_view workflow_message_prefix = "quorate.workflow.";
-
 std::string message_name_fault(const std::string& name) {
   if (!is_user_name(name) || name.starts_with(' ') || name.ends_with(' ') ||
-      name.find('*') != std::string::npos)
+      name.find_first_of("*;/[]\"'") != std::string::npos || name.find("\u00a0") != std::string::npos)
     return "A message of a grant must be the name of one type, such as AddItem or shop::AddItem: 1 to 255 "
-           "bytes, without wildcards or control characters.";
+           "bytes, without wildcards, quotes, separators or control characters.";
   // The others list runs, or need the rights of a consumer or an administrator.
-  if (name.starts_with(workflow_message_prefix) && name != "quorate.workflow.Cancel" &&
-      name != "quorate.workflow.Show")
+  if (name.starts_with(workflow_messages::prefix) && name != workflow_messages::cancel &&
+      name != workflow_messages::show)
     return "A grant cannot name " + quoted(name) +
            ". Of a workflow's built-in messages, it can name quorate.workflow.Cancel and "
            "quorate.workflow.Show.";
@@ -36,8 +35,9 @@ bool has_message_grant(const access::Role& role) {
 bool names_message(const access::Grant& grant, std::string_view message) {
   if (message.empty() || !is_message_grant(grant))
     return false;
-  const auto short_name =
-      message.starts_with(workflow_message_prefix) ? message : message.substr(message.find_last_of(".:") + 1);
+  const auto short_name = message.starts_with(workflow_messages::prefix)
+                              ? message
+                              : message.substr(message.find_last_of(".:") + 1);
   return std::ranges::any_of(grant.messages(),
                              [&](const std::string& name) { return name == message || name == short_name; });
 }

@@ -276,7 +276,8 @@ private:
                 ": " + size_text(free) + " free, with a reserve of " + size_text(reserve));
     if (node.quarantines > 0)
       add({"diverged", name, name + " has repaired a diverged state since it started",
-           "Find the cause in its log and its diverged-* folders, then delete these.", true});
+           "Find the cause in its log and its folders diverged-* and shards/*.diverged-*, then delete these.",
+           true});
     if (node.certificate_expiry && *node.certificate_expiry < limits_.certificates_valid_until)
       add({"certificate", name,
            "the certificate of " + name + ", or its CA, " + expiry_text(*node.certificate_expiry),

@@ -115,7 +115,7 @@ json described_grant(const invocation& args) {
   if (args.has("--prefix") && args.text("--prefix").empty())
     throw std::invalid_argument{"--prefix must not be empty; omit it to cover all keys"};
   if (args.has("--messages")) {
-    grant["messages"] = split_words(args.utf8("--messages"), ", ");
+    grant["messages"] = split_words(args.utf8("--messages"), ", \t\r\n");
     if (grant["messages"].empty())
       throw std::invalid_argument{"--messages must not be empty; omit it to allow all messages"};
     grant.emplace("service", "actors");

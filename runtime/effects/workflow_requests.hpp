@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The names, limits and permissions of the messages that every workflow handles.
+// The limits, encoding and permissions of the messages that every workflow handles.
 // Internal header: it may change in any release.
 #pragma once
 
+#include "runtime/access/workflow_message_names.hpp"
 #include "runtime/effects/workflows.pb.h"
 #include "runtime/replicated/actor_request.hpp"
 
@@ -23,27 +24,7 @@ inline constexpr std::size_t run_text_bytes_max = 1'024;  ///< of a reason or a 
 inline constexpr std::uint32_t listed_runs_max = 1'000;
 }  // namespace limits
 
-namespace workflow_messages {
-
-inline constexpr std::string_view prefix = "quorate.workflow.";
-// Commands with a Control:
-inline constexpr std::string_view cancel = "quorate.workflow.Cancel";
-inline constexpr std::string_view retry = "quorate.workflow.Retry";
-inline constexpr std::string_view terminate = "quorate.workflow.Terminate";
-/// A worker's command with an Answer. It succeeds also if the run has stopped waiting for that.
-inline constexpr std::string_view task_done = "quorate.workflow.TaskDone";
-// Queries:
-inline constexpr std::string_view show = "quorate.workflow.Show";
-inline constexpr std::string_view list = "quorate.workflow.List";
-// Internal:
-inline constexpr std::string_view answer = "quorate.workflow.Answer";
-inline constexpr std::string_view wake = "quorate.workflow.Wake";
-/// The type of the event that a run publishes at its end.
-inline constexpr std::string_view ended = "quorate.workflow_wire.Ended";
-
-}  // namespace workflow_messages
-
-/// Encodes one of these requests. Only a List has no key.
+/// Encodes a request with a name of `workflow_messages`. Only a List has no key.
 [[nodiscard]] actor_request workflow_request(std::string_view workflow, std::string_view message,
                                              std::optional<std::string_view> key,
                                              const google::protobuf::MessageLite& body);

@@ -59,14 +59,14 @@ machine_answer malformed_envelope() {
   return {errc::invalid_command, "The request for an actor is malformed, or a name or its key is too long."};
 }
 
-std::string where_to_reach(const replicated_actor& actor) {
-  const auto lead = "The actor " + quoted(actor.name) + " runs ";
+std::string where_to_reach(const replicated_actor& actor, const std::string& kind) {
+  const auto lead = "The " + kind + " " + quoted(actor.name) + " runs ";
   const auto keyspace = actor.keyspace.value_or("");
+  const auto path = "/" + kind + "s/" + actor.name;
   if (keyspace.empty())
-    return lead + "outside keyspaces" + std::string{failure_texts::misplaced} + "/actors/" + actor.name +
-           ", or no --keyspace.";
+    return lead + "outside keyspaces" + std::string{failure_texts::misplaced} + path + ", or no --keyspace.";
   return lead + "in the keyspace " + quoted(keyspace) + std::string{failure_texts::misplaced} +
-         "/keyspaces/" + keyspace + "/actors/" + actor.name + ", or --keyspace=" + keyspace + ".";
+         "/keyspaces/" + keyspace + path + ", or --keyspace=" + keyspace + ".";
 }
 
 std::optional<machine_answer> check_placement(const replicated_actor& actor, const group_location& at,
@@ -80,7 +80,7 @@ std::optional<machine_answer> check_placement(const replicated_actor& actor, con
     return std::nullopt;
   if (level >= actor_lifecycle_level && is_copy_of(read_effects_head(rows), *actor.keyspace))
     return std::nullopt;
-  return machine_answer{errc::invalid_command, where_to_reach(actor)};
+  return machine_answer{errc::invalid_command, where_to_reach(actor, actor.workflow ? "workflow" : "actor")};
 }
 
 // --- handlers ------------------------------------------------------------------------------------

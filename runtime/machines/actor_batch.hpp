@@ -17,7 +17,7 @@ namespace quorate {
 [[nodiscard]] machine_answer run_handler(const message_handler& handler, const handler_call& call);
 [[nodiscard]] machine_answer malformed_envelope();
 /// The error message for a request that has reached another group than the one that its actor is bound to.
-[[nodiscard]] std::string where_to_reach(const replicated_actor& actor);
+[[nodiscard]] std::string where_to_reach(const replicated_actor& actor, const std::string& kind = "actor");
 /// Returns the response for a message that has reached another group than its actor's; nothing if it may run here.
 [[nodiscard]] std::optional<machine_answer> check_placement(const replicated_actor& actor,
                                                             const group_location& at, const store_view& rows,

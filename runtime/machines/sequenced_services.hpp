@@ -9,9 +9,7 @@
 
 namespace quorate {
 
-/// A command for this service wraps a command for another one.
-inline constexpr service_id sequence_service = 3;
-/// Below this feature level, the service is rejected like any unknown one.
+/// Below this feature level, `sequence_service` is rejected like any unknown one.
 inline constexpr std::uint32_t sequence_level = 4;
 
 /// A command's place in its sender's stream.
@@ -24,7 +22,6 @@ struct sequence_header {
 /// Returns the body of a command that executes `body` only if it is `first`, or if the stream's last executed
 /// command has the previous number. Otherwise the result is precondition_failed with `out_of_sequence`.
 [[nodiscard]] payload sequenced(const sequence_header& header, std::string_view body);
-inline constexpr std::size_t sequence_header_bytes = 18;
 
 inline constexpr std::string_view out_of_sequence = "The previous command of this sender was not executed.";
 /// The invalid_command result of a cluster that cannot sequence commands.

@@ -75,7 +75,7 @@ constexpr std::array names{
     metric_name{"state_divergences_total", counter, "",
                 "Detected state divergences between this node and other members."},
     metric_name{"quarantines_total", counter, "",
-                "Times this node was quarantined because its state diverged."},
+                "Times a replica on this node was quarantined because its state diverged."},
     metric_name{"lag_seconds", gauge, "",
                 "Age of the first committed batch of group 0 that this node has not executed and saved."},
     metric_name{"member_lag_seconds", gauge, "peer", "Lag of the member, as this node sees it."},

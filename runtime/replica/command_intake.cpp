@@ -50,6 +50,14 @@ std::optional<outcome> outcome_on_arrival(const command& c, const replica_view& 
   return std::nullopt;
 }
 
+/// Adds that outcome to `known`, and returns whether there is one.
+bool settle_on_arrival(const command& c, const replica_view& group, std::vector<outcome>& known) {
+  auto result = outcome_on_arrival(c, group);
+  if (result)
+    known.emplace_back(std::move(*result)).only_for = c.who.name;
+  return result.has_value();
+}
+
 /// \pre !group.takes_commands()
 outcome refusal_without_service(const command& c, const replica_view& group) {
   return group.quarantine.active() ? outcome{c.id, errc::state_differs, {}}
@@ -76,18 +84,16 @@ command command_intake::own_command(command_kind kind, payload body, const repli
 
 void command_intake::expect(waiters::waiter who, const replica_view& group, propose& fresh,
                             std::vector<outcome>& known) {
-  if (auto result = outcome_on_arrival(who.what, group))
-    known.emplace_back(std::move(*result)).only_for = who.what.who.name;
-  else if (const auto& c = fresh.commands.emplace_back(who.what); !waiting_.add(c.id, std::move(who)))
+  if (settle_on_arrival(who.what, group, known))
+    return;
+  if (const auto& c = fresh.commands.emplace_back(who.what); !waiting_.add(c.id, std::move(who)))
     fresh.commands.pop_back();
 }
 
 void command_intake::forward(waiters::waiter who, const replica_view& group, propose& fresh,
                              std::vector<outcome>& known, time_point now) {
-  if (auto result = outcome_on_arrival(who.what, group)) {
-    known.emplace_back(std::move(*result)).only_for = who.what.who.name;
+  if (settle_on_arrival(who.what, group, known))
     return;
-  }
   if (waiting_.full_of_external())
     drop_forwarded();
   // Also if it waits already, because a handover may be lost.

@@ -10,11 +10,8 @@ namespace quorate {
 /// Returns the full name of the message in the body of a command, sequenced command, query or call of a pool. The
 /// result points into `body`, and is empty if that is not for an actor.
 [[nodiscard]] inline std::string_view requested_message(std::string_view body) {
-  // As in runtime/machines/sequenced_services.hpp, which is in a higher layer.
-  constexpr char sequenced_tag = 3;
-  constexpr std::size_t sequenced_prefix_bytes = 18;
-  if (body.starts_with(sequenced_tag) && body.size() > sequenced_prefix_bytes)
-    body.remove_prefix(sequenced_prefix_bytes);
+  if (body.starts_with(static_cast<char>(sequence_service)) && body.size() > sequence_header_bytes)
+    body.remove_prefix(sequence_header_bytes);
   if (!body.starts_with(static_cast<char>(actor_service)))
     return {};
   const auto envelope = parse_envelope(body.substr(1));

@@ -26,6 +26,7 @@ struct flow_interrupt {};
 
 /// A function that has caught so many of them is in a loop.
 constexpr int caught_interrupts_max = 1'000;
+constexpr std::size_t shown_keys_max = 8;
 
 /// The limit is far beyond that of timers, and safe to convert. NaN becomes it too.
 std::uint64_t whole_ms(double time_ms) {
@@ -235,6 +236,8 @@ private:
       if (wanted.encode)
         produce_effect(wanted, item, 0);
       step.add_items()->set_digest(wanted.encode ? result_.effects.back().ticket.digest() : 0);
+      if (step.kind() == Step::CALL && item < shown_keys_max)
+        step.add_keys(shortened(result_.effects.back().message.key.value_or("")));
     }
     leave(ending::waits);
   }
@@ -335,7 +338,11 @@ std::string describe_step(const Step& step) {
     text += ' ' + quorate::quoted(step.target().substr(0, limits::actor_name_bytes_max));
   for (const auto* separator = " "; const auto& type : step.types())
     text.append(std::exchange(separator, " or ")).append(type);
-  return step.count() == 1 ? text : text + " (" + std::to_string(step.count()) + " times)";
+  if (step.count() != 1)
+    text += " (" + std::to_string(step.count()) + " times)";
+  for (const auto* separator = " for "; const auto& key : step.keys())
+    text.append(std::exchange(separator, ", ")).append('"' + key + '"');
+  return step.keys().empty() || step.count() <= shown_keys_max ? text : text + ", ...";
 }
 
 }  // namespace quorate

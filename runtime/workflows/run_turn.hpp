@@ -1,16 +1,15 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Applies one message to a run, and lets the run go on.
+// Records one message for a run.
 // Internal header: it may change in any release.
 #pragma once
 
-#include "runtime/machines/command_effects.hpp"
-#include "runtime/workflows/run_replay.hpp"
+#include "runtime/workflows/run_progress.hpp"
 
 namespace quorate {
 
-/// A turn first records its message, then replays the run if that can go on, and then sets the run's only timer.
+/// A turn first records its message, and then has `run_progress` advance the run.
 /// Invariants: the message is recorded whatever the workflow's function does. The steps and effects of a replay are stored
-/// together or not at all. Each question and task has at most one outcome. A run that can go on has a timer.
+/// together or not at all. Each question and task has at most one outcome.
 class run_turn {
 public:
   /// Calls `record`, and completes the turn unless that returns false. `record` may be called a second time, after all
@@ -27,36 +26,21 @@ public:
   [[nodiscard]] bool retry(const workflow_wire::Control& request);
   [[nodiscard]] bool terminate(const workflow_wire::Control& request);
 
-  [[nodiscard]] bool is_new() const { return is_new_; }
+  [[nodiscard]] bool is_new() const { return progress_.is_new(); }
 
 private:
   run_turn(const workflow_definition& flow, const handler_call& call, command_effects& effects);
 
   void require_run() const;
-  void begin_journal(std::string input);
   /// Returns whether the step has given up the item.
   [[nodiscard]] bool count_failure(workflow_wire::Step& step, int item, const std::string& reason);
-  void end_step_if_due();
-  /// The time from which a replay would make progress.
-  [[nodiscard]] std::optional<std::uint64_t> replay_due_ms();
-  void go_on();
-  void apply(replay_result replayed);
-  void carry_out(step_effect effect);
-  void handle_exception(const replay_result& replayed);
-  void stop(const std::string& reason);
-  void end(workflow_wire::Status how, std::string text);
-  void answer_waiter(effect_wire::Letter letter);
-  void set_timer();
 
-  const workflow_definition& flow_;
   const handler_call& call_;
   command_effects& effects_;
   run_store store_;
   workflow_wire::Run& run_;
   std::uint64_t now_ms_;
-  bool is_new_ = false;
-  bool is_retry_ = false;
-  bool has_replayed_ = false;  ///< a `rejection` now comes from one of the replay's effects
+  run_progress progress_;
 };
 
 }  // namespace quorate

@@ -60,10 +60,12 @@ void add_workflow_handlers(replicated_actor& actor, const std::shared_ptr<const 
       return report_of(call.key.value(), std::move(run), effects_of(call).now_ms()).SerializeAsString();
     };
   };
-  add_handler<Control>(actor, names::cancel, sent_by::client_command, control(&run_turn::cancel));
+  const auto always = [](std::string_view) { return true; };
+  add_handler<Control>(actor, names::cancel, sent_by::client_command, control(&run_turn::cancel))
+      .frees_space = always;
   add_handler<Control>(actor, names::retry, sent_by::client_command, control(&run_turn::retry));
   add_handler<Control>(actor, names::terminate, sent_by::client_command, control(&run_turn::terminate))
-      .frees_space = [](std::string_view) { return true; };
+      .frees_space = always;
 
   const auto answer = [flow](bool from_worker) {
     return [flow, from_worker](const effect_wire::Answer& given, const handler_call& call) {

@@ -31,10 +31,10 @@ struct rooms {
   std::int64_t on(const Post& post, quorate::state& state) const {
     if (post.id.empty() || post.id.size() > 64 || post.text.empty() || post.text.size() > 4'000)
       throw quorate::rejection{"A message needs an ID of 1 to 64 bytes and a text of 1 to 4,000 bytes."};
-    // The node sets the caller, so nobody can speak as another member.
+    // The node sets the caller, so a member cannot post under another name.
     const auto caller = state.caller();
     const auto author = caller.what == quorate::caller_info::kind::user ? caller.name : "";
-    // Each author has separate IDs, so nobody can suppress another's message. Names have no line breaks.
+    // Each author has separate IDs, so one cannot suppress another's message. Names have no line breaks.
     const auto id = author + '\n' + post.id;
     auto numbers = state.entity().map<std::string, std::int64_t>("numbers");
     if (const auto known = numbers.get(id))

@@ -1372,8 +1372,9 @@ class _TaskHandler:
             try:
                 client._parse(client._ask("POST", self.path, report, {}, False), False)
                 return
-            except Unreachable as failure:
-                if self.stop.wait(_WORKER_RETRY_SECONDS):
+            except (Unreachable, Refused) as failure:
+                is_final = isinstance(failure, Refused) and failure.status != 507  # A full disk is an outage.
+                if is_final or self.stop.wait(_WORKER_RETRY_SECONDS):
                     raise
                 _log.warning("quorate: a task's outcome is not reported yet: %s", failure)
 

@@ -3,6 +3,7 @@
 #include "quorate/node.hpp"
 #include "quorate/remote_cluster.hpp"
 #include "runtime/tls/certificates.hpp"
+#include "tests/api/effects_bank.hpp"
 #include "tests/api/journal.hpp"
 #include "tests/built_files.hpp"
 #include "tests/harness/core/temporary_directory.hpp"
@@ -350,6 +351,59 @@ TEST_CASE("a program recovers its embedded node from a lost majority and from a 
 struct keyed_journal : journal {
   static std::int64_t key(const Write& write) { return write.writer; }
 };
+
+TEST_CASE("a remote program sends only the messages that its grant names, and needs read to follow") {
+  using effects::Credit;
+  program p{1};
+  p.use_tls();
+  p.spec.keyspaces.push_back({"accounts", 2, 1, "services"});
+  for (const std::string user : {"admin", "alice"})
+    REQUIRE(
+        !issue_certificate(p.directory / "ca", p.directory / user, {"spiffe://embedded/user/" + user, {}}));
+  embedded_node node{p.system, p.spec, p.options(1), effects::bank_actor(),
+                     replicate<effects::ledger, effects::Record>("ledger")};
+  REQUIRE(node.call(node.actor<effects::bank>("bank"), effects::Look{"a"}));
+  const auto administer = [&](std::vector<std::string> words) {
+    const std::string admin = p.directory / "admin";
+    const auto endpoints = "--endpoints=https://127.0.0.1:" + std::to_string(p.spec.nodes[0].http_port);
+    words.insert(words.begin(), {testing::cli_program(), endpoints, "--identity=" + admin});
+    const auto done = testing::run_program(words, p.directory.path(), 120s);
+    REQUIRE_MESSAGE((done.end == testing::process_end{0, 0}), done.errors);
+  };
+  administer({"role", "add", "own", "--verbs=read,write", "--keyspace=accounts", "--key=bank/a",
+              "--messages=Transfer,Look"});
+  administer({"user", "add", "alice", "--role=own"});
+
+  remote_options options{
+      .cluster = "embedded", .identity = p.directory / "alice", .handles = {.timeout = 60s}};
+  options.nodes = "127.0.0.1:" + std::to_string(p.spec.nodes[0].port);
+  remote_cluster alice{p.system, options};
+  const auto cause_of = [](const auto& result) { return result ? "" : error_cause(result.error()); };
+  const auto accounts = alice.actor<effects::bank>("bank");
+  CHECK(cause_of(alice.call(accounts, effects::Transfer{"a", "a", 1})) == "");
+  CHECK(cause_of(alice.call(accounts, effects::Look{"a"})) == "");
+  CHECK(cause_of(alice.call(accounts, effects::Act{"a", "clear"})) == "forbidden");
+  CHECK(cause_of(alice.call(accounts, effects::Transfer{"b", "a", 1})) == "forbidden");
+  const auto ledger = alice.actor<effects::ledger>("ledger");
+  CHECK(cause_of(alice.call(ledger, effects::Record{1})) == "forbidden");
+  administer({"role", "grant", "own", "--verbs=write", "--prefix=ledger/", "--messages=Record"});
+  CHECK(cause_of(alice.call(ledger, effects::Record{1})) == "");
+
+  const caf::scoped_actor follower{p.system};
+  const auto follow = [&](const std::string& key) {
+    return alice.follow<effects::bank, Credit>("bank", key, caf::actor_cast<caf::actor>(follower),
+                                               {.from = 0});
+  };
+  CHECK(cause_of(follow("a")) == "forbidden");
+  administer({"role", "grant", "own", "--verbs=read", "--keyspace=accounts", "--key=bank/a"});
+  CHECK(cause_of(follow("b")) == "forbidden");
+  const auto following = follow("a");
+  REQUIRE(cause_of(following) == "");
+  std::string credited;
+  follower->receive([&](const Credit& credit, const event_info&) { credited = credit.account; },
+                    caf::after(60s) >> [] {});
+  CHECK(credited == "a");
+}
 
 TEST_CASE("an embedded node restores an encrypted backup, and only with its key") {
   program p{1};

@@ -1,10 +1,13 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Waits, workers and the retention of events, over HTTP and on real disks."""
+import contextlib
 import json
 import shutil
 import unittest
+import urllib.parse
 from concurrent.futures import ThreadPoolExecutor
 
+from actor_admin_test import read_events
 from cluster import BUILD, Cluster, wait_until
 
 PROGRAM = BUILD / "tests/scenarios/actor_node/actor_node"
@@ -57,6 +60,37 @@ class EventRoutesTest(unittest.TestCase):
             self.assertEqual(wait().json(), events[3])
             self.assertGreater(self.actor_cli("trim", *options)["count"], 0)
             self.assertEqual(wait().status, 410)
+
+    def test_streams_that_share_a_subscription_get_only_their_key_and_end_with_their_grant(self):
+        self.user("viewer", ["read"], prefix="reminders/")
+        token = self.node.ok("POST", "/access/tokens", {"user": "viewer"}).json()["token"]
+        # One tag puts them into one shard. Two streams have the same key.
+        accounts = [f"{{a}}{number}" for number in (0, 0, 1, 2, 3, 4, 10)]
+
+        def open_stream(prefix, account):
+            connection = self.enterContext(contextlib.closing(self.node.connect(None)))
+            connection.request("GET", f"{prefix}/actors/reminders/events?key={urllib.parse.quote(account)}",
+                               headers={"Authorization": "Bearer " + token})
+            response = self.enterContext(connection.getresponse())
+            self.assertEqual(response.status, 200)
+            return response
+
+        streams = {prefix: [open_stream(prefix, one) for one in accounts] for prefix in ("", IN_KEYSPACE)}
+        for prefix, responses in streams.items():
+            for amount in 1, 2, 3:
+                for account in "{a}other", *accounts[1:]:
+                    self.node.ok("POST", prefix + REMIND + PATIENT, {"account": account, "amount": amount})
+                for account, response in zip(accounts, responses):
+                    first, second = (event for _, event in read_events(response, 2))
+                    self.assertEqual((first["body"]["account"], first["body"]["amount"], second["key"]),
+                                     (account, amount, account))
+
+        self.user("viewer", ["read"], key="reminders/{a}10")
+        for prefix, (*revoked, kept) in streams.items():
+            for response in revoked:
+                self.assertEqual(read_events(response, 1)[0][1]["error"], "forbidden")
+            self.node.ok("POST", prefix + REMIND + PATIENT, {"account": "{a}10", "amount": 4})
+            self.assertEqual(read_events(kept, 1)[0][1]["body"]["amount"], 4)
 
     def test_workers_hand_over_a_lease_and_need_both_grants(self):
         worker = self.user("worker", ["read", "write"], prefix="reminders/")

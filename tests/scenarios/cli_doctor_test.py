@@ -11,7 +11,7 @@ from cluster import BUILD, Cluster, full_run_only, wait_until
 from etcd_mode import EtcdCluster
 
 
-def change_state_hash(node):
+def change_state_hash(node, folder="state"):
     """Flips a bit in the hash of a stopped node's state, as a nondeterministic command would."""
     rocks = ctypes.CDLL(ctypes.util.find_library("rocksdb"))
     pointer, size, error = ctypes.c_void_p, ctypes.c_size_t, ctypes.c_char_p()
@@ -21,7 +21,7 @@ def change_state_hash(node):
         function.restype = pointer
         return pointer(function(*arguments))
 
-    database = call("open", call("options_create"), bytes(node.directory / "state"), ctypes.byref(error))
+    database = call("open", call("options_create"), bytes(node.directory / folder), ctypes.byref(error))
     assert not error.value, error.value
     changed = 0
     # A key is a generation byte and a name; "a" holds the applied index and ends with the hash.
@@ -115,6 +115,26 @@ class Doctor(unittest.TestCase):
             third.start()
             wait_until("the repair", lambda: self.expect(cluster, [])["warnings"])
             self.assertEqual(self.expect(cluster, [])["warnings"][0]["check"], "diverged")
+
+    def test_a_repaired_shard_is_a_warning(self):
+        with Cluster(tls=False) as cluster:
+            first, second, _ = cluster.start()
+            first.ok("PUT", "/keyspaces/users?timeout_ms=60000", {"shards": 1})
+            first.wait_until_stable("users")
+            second.ok("PUT", "/keyspaces/users/kv/k?wait=true", "v")
+            [replica] = second.ok("GET", "/cluster").json()["shards"]
+            change_state_hash(second.stop(), f"shards/{replica['group']}")
+            second.start()
+
+            def is_repaired():
+                first.request("PUT", "/keyspaces/users/kv/k", "v")
+                return "state repaired" in second.log()
+
+            wait_until("the repair", is_repaired)
+            [warning] = [one for one in self.expect(cluster, [])["warnings"] if one["check"] == "diverged"]
+            self.assertEqual(warning["node"], "n2")
+            self.assertIn("shards/*.diverged-*", warning["remedy"])
+            self.assertTrue(list(second.directory.glob("shards/*.diverged-*")))
 
     @full_run_only
     def test_mixed_versions_and_a_lost_disk(self):

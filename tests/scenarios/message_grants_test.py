@@ -4,6 +4,7 @@ import unittest
 from typing import Any
 
 from cluster import BUILD, Cluster, wait_until
+from etcd_json import Gateway
 from pools_rig import PoolCluster
 
 PROGRAM = BUILD / "tests/scenarios/actor_node/actor_node"
@@ -65,14 +66,32 @@ class MessageGrantsTest(unittest.TestCase):
         wait_until("the grant", lambda: self.status("/pools/worker/Work", {"id": "allowed"}) == 200)
         self.assertEqual(self.status("/pools/worker/Again", {"id": "denied"}), 403)
 
+    def test_the_etcd_port_neither_shows_nor_honours_nor_drops_the_grant(self) -> None:
+        cluster = self.enterContext(Cluster(1, etcd=True))
+        cluster.start()
+        self.start(cluster)
+        grant = {"verbs": ["read", "write"], "service": "actors", "messages": ["Deposit"]}
+        self.assertEqual(self.give(grant), 200)
+        admin: Any = self.enterContext(Gateway(self.node, "admin", None))
+        self.assertNotIn("perm", admin("auth/role/get", role="own"))
+        admin("auth/role/grant", name="own", perm={"key": b"a"})
+        self.assertEqual(admin("auth/role/get", role="own")["perm"], [{"key": "YQ=="}])
+        bob: Any = self.enterContext(Gateway(self.node, None, self.token))
+        bob("kv/range", key=b"a")
+        for path in "kv/range", "kv/put":
+            self.assertEqual(bob.error(path, key=b"bank/bob"), (7, "permission denied"))
+        admin("auth/role/revoke", role="own", key=b"a")
+        self.assertEqual(self.node.ok("GET", "/access/roles").json()["roles"][0]["grants"], [grant])
+
     def test_the_cli_keeps_the_messages_and_bad_ones_are_refused(self) -> None:
         self.start_bank()
-        for options in ["--verbs=write", "--messages=Deposit, Wipe"], ["--verbs=read", "--prefix=a/"]:
+        for options in ["--verbs=write", "--messages=Deposit, Wipe\r"], ["--verbs=read", "--prefix=a/"]:
             self.assertEqual(self.cluster.cli("role", "grant", "own", *options).returncode, 0)
         empty = self.cluster.cli("role", "grant", "own", "--verbs=write", "--messages=")
         self.assertNotEqual(empty.returncode, 0)
         mistakes: list[dict[str, Any]] = [{"messages": []}, {"messages": "Deposit"}, {"messages": ["*"]},
                                           {"verbs": ["admin"]}, {"service": "key_value"}]
+        mistakes += [{"messages": [name]} for name in ("A;B", "bank/A", "[A]", '"A"', "\xa0A")]
         for wrong in mistakes:
             self.assertEqual(self.give({"verbs": ["write"], "messages": ["Deposit"], **wrong}), 400, wrong)
         [role] = self.node.ok("GET", "/access/roles").json()["roles"]

@@ -4,18 +4,39 @@ import json
 import os
 import subprocess
 import sys
+import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import pools_faults
+from actor_effects_test import fill_disk
 from cluster import BUILD, FULL_RUN, ROOT, TIMEOUT_SECONDS, Node, Response, wait_until
+from full_disk_test import RESERVE_MIB, in_private_mounts, mount_small_disks
 from pools_rig import PROGRAM, History, PoolCluster
 
 sys.path[:0] = [str(ROOT / "samples/python"), str(ROOT / "tests/released")]
 
 import quorate  # noqa: E402
 from archived_cluster import ArchivedCluster  # noqa: E402
+
+
+class FullDiskTest(unittest.TestCase):
+    @in_private_mounts
+    def test_calls_are_served_and_a_singleton_keeps_its_lease(self) -> None:
+        settings = (f"limits {{ disk-reserve = {RESERVE_MIB << 20} }}\n"
+                    'pools = [{ name = "writer", lease = 2s }]')
+        cluster = self.enterContext(PoolCluster(1, settings=settings, tls=False))
+        mount_small_disks(cluster, cluster.nodes)
+        [node] = cluster.start_nodes()
+        filler = fill_disk(node)
+        wait_until("a full disk", lambda: node.request("PUT", "/kv/a", "1").status == 507)
+        self.assertEqual(cluster.call(node, "worker/Work", 60_000)[1], "ok")
+        time.sleep(2.5)  # Longer than the lease.
+        self.assertEqual(cluster.holder(node)["node"], "n1")
+        self.assertNotEqual(cluster.write(node), "ok")
+        filler.unlink()
+        wait_until("a write", lambda: cluster.write(node) == "ok")
 
 
 class OneNodeTest(unittest.TestCase):

@@ -9,7 +9,9 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
-from cluster import BUILD, ROOT, TIMEOUT_SECONDS, Cluster, wait_until
+from actor_effects_test import fill_disk
+from cluster import BUILD, ROOT, TIMEOUT_SECONDS, Cluster, preloading, wait_until
+from full_disk_test import RESERVE_MIB, in_private_mounts, mount_small_disks
 from openapi_contract import DOCUMENT, read_checked, route_of
 
 sys.path.insert(0, str(ROOT / "samples/python"))
@@ -25,10 +27,13 @@ def quote(task):
 
 
 class WorkflowCase(unittest.TestCase):
-    def open(self, size=1, tls=False):
-        self.enterContext(mock.patch("quorate._log"))
-        self.cluster = self.enterContext(Cluster(size, tls=tls))
-        self.node = self.cluster.start(**START)[0]
+    def open(self, size=1, tls=False, small_disks=False, **environment):
+        self.log = self.enterContext(mock.patch("quorate._log"))
+        settings = f"limits {{ disk-reserve = {RESERVE_MIB << 20} }}" if small_disks else ""
+        self.cluster = self.enterContext(Cluster(size, settings=settings, tls=tls))
+        if small_disks:
+            mount_small_disks(self.cluster, self.cluster.nodes)
+        self.node = self.cluster.start(**START, **environment)[0]
         self.node.ok("PUT", "/keyspaces/trips", {"shards": 2, "replicas": size, "machine": "services"})
         self.node.wait_until_stable("trips")
         self.trips = self.client().workflow("trip")
@@ -111,7 +116,10 @@ class HttpTest(WorkflowCase):
         self.call("POST", "/workflows/none", {}, status=404)
         for signal in "Book", "Cancel", "quorate.workflow.Terminate":
             message = self.call("POST", f"{TRIP}/signals/{signal}", {"trip": "c"}, status=404)["message"]
-            self.assertNotIn("quorate.workflow.Show", message)
+            self.assertTrue(message.endswith('the signals of "trip" are: Confirm.'), message)
+        for method, target, body in ("POST", "", {"trip": "c"}), ("GET", "/run?key=c", None):
+            message = self.call(method, "/workflows/trip" + target, body, status=400)["message"]
+            self.assertIn(TRIP + ",", message)
 
     def test_grants_limit_each_request_and_the_list(self):
         self.open(tls=True)
@@ -148,6 +156,26 @@ class HttpTest(WorkflowCase):
             self.call(method, TRIP + target, body, status=403, token=tokens[denied])
             self.call(method, TRIP + target, body, token=tokens.get(allowed))
         self.call("GET", TRIP + "/result?key=bob1&timeout_ms=500", status=202, token=tokens["viewer"])
+
+        # This grant allows the query, but not the wait for an unfinished run.
+        show = {"verbs": ["read"], "keyspace": "trips", "messages": ["quorate.workflow.Show"]}
+        self.node.ok("PUT", "/access/roles/other?wait=true", {"grants": [show]})
+        self.call("GET", TRIP + "/result?key=ada1", token=tokens["other"])
+        refusal = self.call("GET", TRIP + "/result?key=bob1", status=403, token=tokens["other"])
+        self.assertNotIn("repeat", refusal["message"])
+
+    def test_each_of_many_waits_gets_the_end_of_its_own_run(self):
+        self.open()
+        keys = [f"e{number}" for number in range(8)]
+        for key in keys:
+            self.call("POST", "/workflows/errand", {"trip": key})
+        with ThreadPoolExecutor(len(keys)) as pool:
+            waits = [pool.submit(self.call, "GET", f"/workflows/errand/result?key={key}&timeout_ms=60000")
+                     for key in keys]
+            wait_until("the waits", lambda: self.node.gauge("http_connections") > len(keys))
+            for key in keys:
+                self.call("POST", f"/workflows/errand/terminate?key={key}&reason={key}")
+            self.assertEqual([wait.result()["reason"] for wait in waits], keys)
 
 
 class PythonTest(WorkflowCase):
@@ -201,6 +229,62 @@ class PythonTest(WorkflowCase):
             self.assertEqual([self.trips.result(key, TIMEOUT_SECONDS) for key in keys], [30] * len(keys))
 
 
+class DiskTest(WorkflowCase):
+    @in_private_mounts
+    def test_on_a_full_disk_runs_wait_and_can_be_ended(self):
+        self.open(small_disks=True)
+        for key in "waiting", "cancelled", "terminated":
+            self.trips.start({"trip": key})
+        self.confirmed("working", 1)
+        calls, is_full = [], threading.Event()
+
+        def handle(task):
+            calls.append(task.id)
+            is_full.wait(TIMEOUT_SECONDS)
+            return quote(task)
+
+        def status(path, key):
+            return self.node.request("POST", TRIP + path, {"trip": key}).status
+
+        with self.serving(handle):
+            wait_until("the task", lambda: calls)
+            filler = fill_disk(self.node)
+            for key in "waiting", "working":
+                wait_until("a full disk", lambda: status("", key) == 507)
+            is_full.set()
+            wait_until("a refused report", lambda: "is not reported yet" in str(self.log.warning.mock_calls))
+            self.assertEqual([status("", "new"), status("/signals/Confirm", "waiting")], [507, 507])
+            self.trips.cancel("cancelled")
+            self.trips.terminate("terminated")
+            self.assertEqual({run["key"]: run["status"] for run in self.trips.runs()},
+                             {"cancelled": "cancelled", "terminated": "terminated", "waiting": "running",
+                              "working": "running"})
+            filler.unlink()
+            self.assertEqual(self.trips.result("working", TIMEOUT_SECONDS), 10)
+        self.assertEqual(len(calls), 1)
+        wait_until("the signal", lambda: status("/signals/Confirm", "waiting") == 200)
+        self.assertEqual(self.trips.result("waiting"), 0)
+
+    def test_on_a_slow_disk_requests_time_out_and_each_takes_effect_once(self):
+        self.open(**preloading("slow_sync", QUORATE_SLOW_SYNC="delay"))
+        delay = self.cluster.path / "delay"
+        self.trips.start({"trip": "a", "quotes": 2})
+        delay.write_text("300")
+
+        def confirm(timeout_ms):
+            return self.node.request("POST", f"{TRIP}/signals/Confirm?timeout_ms={timeout_ms}", {"trip": "a"},
+                                     {"Idempotency-Key": "once"}).status
+
+        self.assertIn(confirm(50), (503, 504))
+        self.assertEqual(confirm(60_000), 200)
+        self.assertNotIn("waiting_signals", self.trips.show("a"))
+        calls = []
+        with self.serving(lambda task: calls.append(task.id) or quote(task), concurrency=2):
+            self.assertEqual(self.trips.result("a", TIMEOUT_SECONDS), 30)
+            delay.unlink()
+        self.assertEqual(len(calls), 2)
+
+
 class OperatorTest(WorkflowCase):
     def test_runs_that_a_release_stops_are_found_and_retried(self):
         self.open()
@@ -218,6 +302,10 @@ class OperatorTest(WorkflowCase):
         self.assertRegex(self.cli("doctor", code=1),
                          r'workflow_stopped\t.*"a" of the workflow trip.*quorate workflow retry trip')
         self.assertIn("1 run stopped again", self.cli("workflow", "retry", "trip", "a", code=1))
+        self.cli("workflow", "start", "errand", json.dumps({"trip": "slept"}))
+        wait_until("the sleep's end", lambda: "unconfirmed" in self.cli("workflow", "list", "errand"))
+        self.assertRegex(self.cli("workflow", "show", "errand", "slept"), r"sleep\t.*\tok\n")
+        self.cli("workflow", "terminate", "errand", "slept")
 
         self.node.stop().start(**START).wait_until_ready()
         self.assertEqual(self.cli("workflow", "retry", "trip", "--all").count("completed"), 2)

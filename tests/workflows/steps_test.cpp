@@ -187,6 +187,38 @@ TEST_CASE("a run calls others, also those that have ended or fail") {
   o.start("parent");
   CHECK(o.result("parent") ==
         "0  -;4 script parent;negative;A run cannot call its own key, because it would wait for itself.;");
+  CHECK(o.show("parent").steps.at(0).text ==
+        R"(call "script" workflows_test::Begin (4 times) for "old", "new", "bad", "parent")");
+}
+
+TEST_CASE("a run that calls again after a timeout takes one of the called run's 100 places") {
+  office o{[](const Begin& begin, quorate::flow& flow) -> std::string {
+    if (begin.run == "child")
+      return flow.receive<Say>().text;
+    for (auto i = 0; i < begin.number; ++i)
+      if (const auto early = flow.call<script>("script", Begin{"child"}, 0ms); !early.timed_out())
+        return early.reason();
+    flow.set_status("patient");
+    const auto result = flow.call<script>("script", Begin{"child"});
+    return result ? *result : result.reason();
+  }};
+  o.start("hasty", 110);
+  for (auto seconds = 0; seconds < 120 && o.show("hasty").status_text != "patient"; ++seconds)
+    o.cluster.run_for(1s);
+  CHECK(o.show("hasty").waiting.value().text == R"(call "script" workflows_test::Begin for "child")");
+  for (auto i = 1; i < 100; ++i)
+    o.start(std::to_string(i));
+  o.cluster.run_until_idle();
+  o.start("too many");
+  CHECK(o.result("too many") == "100 other runs wait for this run already.");
+
+  // Its reply finds a caller that has ended.
+  REQUIRE(o.cluster.call(o.runs, quorate::terminate_run{"1"}));
+  REQUIRE(o.cluster.call(o.runs, Say{"child", "done"}));
+  CHECK(o.result("hasty") == "done");
+  CHECK(o.result("99") == "done");
+  CHECK(o.result("1").starts_with("run_terminated"));
+  CHECK(o.cluster.dead_letters().empty());
 }
 
 TEST_CASE("restart_with keeps the signals, and a long journal spans pages") {

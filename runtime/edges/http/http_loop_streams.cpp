@@ -26,7 +26,9 @@ feed_subscribe subscription_to(const stream_wish& wanted, const principal& who) 
 }
 
 /// After a command, any other error would tell the client that the command was not executed.
-http_answer failed_wait(const stream_wait& wanted, std::string_view why) {
+http_answer failed_wait(const stream_wait& wanted, std::string_view why, errc code = errc::no_quorum) {
+  if (wanted.is_needed != nullptr && code == errc::forbidden)
+    return error_answer(code, why);
   if (wanted.is_needed != nullptr)
     return error_answer(http_error::no_quorum, "The wait failed; repeat the request. " + std::string{why});
   return error_answer(http_error::unknown_outcome,
@@ -140,7 +142,7 @@ void http_loop::pass_to_wait(const feed_part& part) {
     taken += row.bytes.size() + 16;
   }
   if (part.code != errc::ok)
-    end_wait(part.id, failed_wait(wanted, part.why.view()));
+    end_wait(part.id, failed_wait(wanted, part.why.view(), part.code));
   else if (taken > 0)
     channel_.streams().credit(part.id, taken);
 }

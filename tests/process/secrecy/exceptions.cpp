@@ -35,7 +35,16 @@ const field_names cluster_details{"quorate.etcd.pb.ResponseHeader.cluster_id",
                                   "quorate.etcd.pb.StatusResponse.raftIndex",
                                   "quorate.etcd.pb.StatusResponse.raftAppliedIndex",
                                   "quorate.etcd.pb.AuthStatusResponse.authRevision",
-                                  "quorate.kvs.msg.Status.clock_ms"};
+                                  "quorate.kvs.msg.Status.clock_ms",
+                                  "quorate.workflow_wire.Report.event_last",
+                                  "quorate.workflow_wire.Report.now_ms",
+                                  "quorate.workflow_wire.Run.id",
+                                  "quorate.workflow_wire.Run.started_ms",
+                                  "quorate.workflow_wire.Run.restarted_ms",
+                                  "quorate.workflow_wire.Run.ended_ms",
+                                  "quorate.workflow_wire.Run.wake_ms",
+                                  "quorate.workflow_wire.Step.began_ms",
+                                  "quorate.workflow_wire.Step.ended_ms"};
 
 /// Only their signs are compared. A lease's granted TTL is compared exactly.
 const field_names remaining_times{"quorate.kvs.msg.KeyValue.ttl_ms", "quorate.kvs.msg.LeaseAnswer.ttl_ms",
@@ -82,6 +91,9 @@ std::string comparable_http(std::string_view path, const std::string& response) 
   if (path.ends_with("/history"))
     for (const auto* total : {R"("keys":)", R"("leases":)", R"("bytes":)"})
       erase_values(text, total);
+  if (path.starts_with("/workflows/"))
+    for (const auto* time : {R"("started_ms":)", R"("began_ms":)", R"("waited_ms":)", R"("ended_ms":)"})
+      erase_values(text, time);
   if (path.starts_with("/access/"))
     for (const auto* label : {R"("token":)", R"("number":)", R"("expires_in_s":)"})
       erase_values(text, label);

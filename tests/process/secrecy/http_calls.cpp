@@ -96,6 +96,7 @@ public:
     const auto path = plain_path(page);
     keyspace_ = !page.path.starts_with(keyspace_part) ? "" : random_.chance(85) ? "open" : "closed";
     auto target = random_path(page);
+    run_key_ = path.starts_with("/workflows/") ? prepare_run(path) : std::optional<std::string>{};
     std::map<std::string_view, std::string> parameters;
     for (const auto name : page.parameters)
       if (const auto value = random_parameter(page, name)) {
@@ -121,6 +122,26 @@ public:
   }
 
 private:
+  /// Returns the key of a run. Half of them are new, since a run that has ended takes no signal.
+  std::string prepare_run(std::string_view path) {
+    auto key = random_.key(50);
+    const auto post = [&](const std::string& rest) {
+      const auto target = (keyspace_.empty() ? "" : "/keyspaces/" + keyspace_) + "/workflows/payout" + rest;
+      const auto body = json{{"account", key}}.dump();
+      twins_.compare(target + " " + body, [&](std::size_t twin) {
+        return nodes_[twin].request("alice", "POST", target, body).body;
+      });
+    };
+    if (random_.chance(50)) {
+      key = "shop/" + random_.tag() + std::to_string(requests_);
+      post("");
+    }
+    // The request would wait for its end.
+    if (path.ends_with("/result"))
+      post("/signals/GetBalance");
+    return key;
+  }
+
   std::string random_path(const http_page& page) {
     const auto path = plain_path(page);
     std::string target{page.path};
@@ -132,8 +153,9 @@ private:
     replace("{message}", random_.one_of(std::array{"Deposit", "GetBalance", "GetBalance", "Count"}));
     replace("{name}", path.starts_with("/leases")   ? std::to_string(random_.lease())
                       : path.starts_with("/actors") ? "bank"
-                      : path.starts_with("/cuts")   ? "1"
-                                                    : random_.key(25));
+                      : page.path.find("/workflows/") != std::string_view::npos ? "payout"
+                      : path.starts_with("/cuts")                               ? "1"
+                                                                                : random_.key(25));
     return target;
   }
 
@@ -147,6 +169,12 @@ private:
     // These would make the result depend on time or on the cluster's identity.
     if (name == "timeout_ms" || name == "wait" || name == "keyspace_id")
       return std::nullopt;
+    if (run_key_ && name == "key")
+      return run_key_;
+    if (run_key_ && name == "from")
+      return sometimes(30, encoding::to_hex(random_.key(50)));
+    if (run_key_ && name == "status")
+      return sometimes(30, random_.one_of(std::array{"running", "stopped", "cancelled,completed"}));
     // A stream must reach its marker.
     if (name == "from" && (is_stream || is_log))
       return sometimes(85, is_log ? "0" : "2");
@@ -168,7 +196,7 @@ private:
       return sometimes(25, std::to_string(random_.revision()));
     if (name == "consistency")
       return sometimes(10, "local");
-    if (name == "previous" || name == "ordered" || name.ends_with("_only"))
+    if (name == "previous" || name == "ordered" || name == "check" || name.ends_with("_only"))
       return sometimes(25, "true");
     return sometimes(20, random_.chance(70) ? random_.key(50) : std::to_string(random_.revision()));
   }
@@ -189,6 +217,8 @@ private:
       body["account"] = random_.key(25);
       if (random_.chance(30))
         body["amount"] = 1;
+    } else if (run_key_) {
+      body["account"] = *run_key_;
     } else if (path == "/compact") {
       body["revision"] = 2;
     } else if (path == "/log/trim") {
@@ -246,7 +276,8 @@ private:
   twin_stores& twins_;
   twin_nodes& nodes_;
   random_fields& random_;
-  std::string keyspace_;  ///< of the current request
+  std::string keyspace_;                ///< of the current request
+  std::optional<std::string> run_key_;  ///< of the current request, if that is for the workflow
   int requests_ = 0;
 };
 
@@ -254,10 +285,8 @@ bool is_for_limited_users(const http_page& page, http_method method) {
   const auto path = plain_path(page);
   const auto is_lease = path.starts_with("/leases");
   // A worker needs all keys of an actor.
-  if (path == "/actors/{name}/lease" || path == "/actors/{name}/consumer")
-    return false;
-  // The twins have no workflows, whose runs carry the time. tests/scenarios/workflows_test.py checks their grants.
-  if (path.starts_with("/workflows/"))
+  if (path == "/actors/{name}/lease" || path == "/actors/{name}/consumer" ||
+      path == "/workflows/{name}/tasks")
     return false;
   // The twins have no pools, and a call reads no data.
   if (path == "/pools/{name}/{message}")

@@ -2,6 +2,7 @@
 #include "tests/process/secrecy/raw_requests.hpp"
 
 #include "actors/wording.hpp"
+#include "runtime/effects/workflow_requests.hpp"
 #include "runtime/machines/append_log_format.hpp"
 #include "runtime/machines/kv/kv.pb.h"
 #include "runtime/machines/sequenced_services.hpp"
@@ -34,12 +35,39 @@ const google::protobuf::Message* response_type_of(const kvs::msg::Query& query) 
 }
 
 raw_request actor_message(const std::string& name, bool is_query, const std::optional<std::string>& key,
-                          const std::string& account, std::int64_t amount) {
+                          const std::string& account, std::int64_t amount, std::string_view actor = "bank") {
   kvs::msg::Increment fields;
   fields.set_key(account);
   fields.set_by(amount);
-  const auto request = make_actor_request({"bank", name, key, fields.SerializeAsString()}, is_query);
+  const auto request = make_actor_request({actor, name, key, fields.SerializeAsString()}, is_query);
   return {is_query, std::string{request.body.view()}, request.key};
+}
+
+raw_request built_in_request(std::string_view name, std::optional<std::string_view> key,
+                             const google::protobuf::Message& body) {
+  const auto encoded = workflow_request("payout", name, key, body);
+  raw_request request{encoded.is_query, std::string{encoded.body.view()}, encoded.key};
+  request.response_type = &workflow_wire::Report::default_instance();
+  if (name == workflow_messages::list)
+    request.response_type = &workflow_wire::Listing::default_instance();
+  return request;
+}
+
+/// Its ranges may be empty, overlap or descend.
+workflow_wire::List random_run_list(random_fields& random) {
+  workflow_wire::List list;
+  for (auto count = random.one_of(std::array{0, 1, 1, 1, 2, 2}); count > 0; --count) {
+    auto& range = *list.add_ranges();
+    range.set_from(random.key());
+    range.set_to(random.chance(10) ? "" : random.range_end());
+  }
+  if (random.chance(30))
+    list.set_from(random.key(50));
+  if (random.chance(30))
+    list.add_statuses(static_cast<workflow_wire::Status>(random.below(workflow_wire::Status_ARRAYSIZE)));
+  list.set_limit(random.one_of(std::array{0U, 1U, 2U, 100U}));
+  list.set_check(random.chance(10));
+  return list;
 }
 
 template <class Message>
@@ -119,6 +147,41 @@ raw_request append_request(std::string key, std::string_view value) {
 
 raw_request bank_request(const bank_messages& bank, const std::string& account, std::int64_t amount) {
   return actor_message(amount == 0 ? bank.balance : bank.deposit, amount == 0, account, account, amount);
+}
+
+raw_request start_request(const std::string& key, std::int64_t amount) {
+  return actor_message("bank.Deposit", false, key, key, amount, "payout");
+}
+
+raw_request cancel_request(const std::string& key) {
+  return built_in_request(workflow_messages::cancel, key, workflow_wire::Control{});
+}
+
+raw_request list_request(const google::protobuf::Message& list) {
+  return built_in_request(workflow_messages::list, std::nullopt, list);
+}
+
+raw_request random_workflow_request(random_fields& random) {
+  namespace names = workflow_messages;
+  random.begin_request();
+  const auto account = random.key(40);
+  const auto key = random.chance(70) ? account : random.key(0);
+  const auto kind = random.below(100);
+  if (kind < 15)
+    return actor_message("bank.Deposit", false, key, account, 1, "payout");
+  if (kind < 25)
+    return actor_message("bank.GetBalance", false, key, account, 0, "payout");
+  if (kind < 60)
+    return built_in_request(names::list,
+                            random.chance(10) ? std::optional<std::string_view>{key} : std::nullopt,
+                            random_run_list(random));
+  workflow_wire::Show show;
+  show.set_with_steps(true);
+  if (kind < 80)
+    return built_in_request(names::show, key, show);
+  const auto name = random.one_of(std::array{names::cancel, names::cancel, names::retry, names::terminate,
+                                             names::task_done, names::answer, names::wake});
+  return built_in_request(name, key, workflow_wire::Control{});
 }
 
 raw_request random_raw_request(random_fields& random, const bank_messages& bank) {

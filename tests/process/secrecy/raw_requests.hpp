@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Commands and queries as bytes, for the key-value store, the log and an actor.
+// Commands and queries as bytes, for the key-value store, the log, an actor and a workflow.
 #pragma once
 
 #include "tests/process/secrecy/random_fields.hpp"
@@ -45,6 +45,13 @@ struct bank_messages {
 /// An `amount` of 0 asks for the balance.
 [[nodiscard]] raw_request bank_request(const bank_messages& bank, const std::string& account,
                                        std::int64_t amount);
+
+// These are for the workflow "payout", whose input is a deposit, and whose signal asks for a balance.
+[[nodiscard]] raw_request start_request(const std::string& key, std::int64_t amount);
+[[nodiscard]] raw_request cancel_request(const std::string& key);
+/// `list` is a workflow_wire::List.
+[[nodiscard]] raw_request list_request(const google::protobuf::Message& list);
+[[nodiscard]] raw_request random_workflow_request(random_fields& random);
 
 /// A request for any service, outside keyspaces.
 [[nodiscard]] raw_request random_raw_request(random_fields& random, const bank_messages& bank);

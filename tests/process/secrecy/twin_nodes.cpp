@@ -12,9 +12,12 @@ namespace {
 
 cluster_plan plan_with_actors(const certificates& certs) {
   const auto build = std::filesystem::path{node_runtime_path()}.parent_path().parent_path();
+  node_place place;
+  place.context.environment = {"BANK_PAYOUTS=1"};
   return {.nodes = 1,
           .more_spec = certs.spec(false, "  access = \"open\"\n  timeouts { request = 60s }\n"),
           .program = build / "tests/scenarios/actor_node/actor_node",
+          .places = {place},
           .etcd = true};
 }
 

@@ -14,7 +14,8 @@ inline constexpr std::chrono::seconds response_timeout{90};
 /// Percent-encodes everything but letters and digits.
 [[nodiscard]] std::string url_encoded(std::string_view text);
 
-/// A cluster of one node with the actor "bank". Only its peer port has TLS; on the others, tokens identify users.
+/// A cluster of one node with the actor "bank" and the workflow "payout". Only its peer port has TLS; on the others,
+/// tokens identify users.
 class twin_node : public tested_store {
 public:
   explicit twin_node(const certificates& certs);

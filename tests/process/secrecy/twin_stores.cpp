@@ -3,6 +3,7 @@
 
 #include "actors/service.hpp"
 #include "actors/wording.hpp"
+#include "runtime/effects/workflow_requests.hpp"
 #include "runtime/machines/append_log_format.hpp"
 #include "runtime/machines/kv/kv.pb.h"
 #include "runtime/shards/shard_scope.hpp"
@@ -153,7 +154,31 @@ void twin_stores::write_for_others(const std::string& keyspace) {
       write("bob", bank_request(*options_.bank, keyspace == "closed" ? own_key : foreign_key,
                                 static_cast<std::int64_t>(1 + secret.below(9))));
   }
+  if (options_.real_nodes)
+    start_runs_for_others(keyspace);
   ++bobs_writes_;
+}
+
+void twin_stores::start_runs_for_others(const std::string& keyspace) {
+  const auto tag = random_.tag();
+  for (const std::size_t twin : {0U, 1U}) {
+    auto& secret = secret_[twin];
+    const auto write = [&](raw_request request) {
+      request.keyspace = keyspace;
+      require(twin, "bob", request);
+    };
+    const auto amount = static_cast<std::int64_t>(1 + secret.below(1'000));
+    const auto is_closed = keyspace == "closed";
+    auto foreign_key = (is_closed ? "shop/" : secret.one_of(std::array{"hr/", "shop.", "shop0"})) + tag + "x";
+    if (secret.chance(70))
+      foreign_key += std::to_string(amount);
+    write(start_request(foreign_key, amount));
+    write(secret.chance(50) ? cancel_request(foreign_key) : start_request(foreign_key, amount));
+    write(start_request("drop/" + tag + "x", amount));
+    // It has ended, so alice does not wait for its result.
+    write(start_request("pub/" + tag + "x", is_closed ? amount : 1));
+    write(cancel_request("pub/" + tag + "x"));
+  }
 }
 
 std::string twin_stores::others_data_in(std::size_t twin, const std::string& keyspace, std::uint32_t shard) {
@@ -193,6 +218,15 @@ std::string twin_stores::others_data_in(std::size_t twin, const std::string& key
     if (options_.bank && !alice_may_write(keyspace, 2, "bank/" + account) &&
         (keyspace.empty() || shard_of(account, keyspace_shards) == shard))
       text += "; account " + account + " " + read(bank_request(*options_.bank, account, 0));
+
+  if (!options_.real_nodes)
+    return text;
+  workflow_wire::List list;
+  list.set_limit(limits::listed_runs_max);
+  auto listing = parsed_as<workflow_wire::Listing>(read(list_request(list)));
+  for (auto& run : *listing.mutable_runs())
+    if (!alice_may_write(keyspace, actor_service, "payout/" + run.key()))
+      text += "; run " + comparable(run, true);
   return text;
 }
 
@@ -246,7 +280,9 @@ std::string twin_stores::compare(const std::string& request,
 }
 
 bool twin_stores::compare_raw_request(const sender& send, field_coverage& coverage) {
-  auto request = random_raw_request(random_, options_.bank.value_or(bank_messages{}));
+  auto request = options_.real_nodes && random_.chance(15)
+                     ? random_workflow_request(random_)
+                     : random_raw_request(random_, options_.bank.value_or(bank_messages{}));
   if (options_.real_nodes && random_.chance(40)) {
     request.keyspace = random_.chance(85) ? "open" : "closed";
     if (random_.chance(70))

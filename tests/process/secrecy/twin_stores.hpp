@@ -24,11 +24,14 @@ struct alice_grant {
   bool write = false;
 };
 /// They hold outside keyspaces and in the keyspace "open", but not in "closed".
-inline constexpr std::array<alice_grant, 5> alice_grants{{{1, "shop/", true, true},
+inline constexpr std::array<alice_grant, 8> alice_grants{{{1, "shop/", true, true},
                                                           {1, "pub/", true, false},
                                                           {1, "drop/", false, true},
                                                           {0, "shop/{a}", true, true},
-                                                          {2, "bank/shop/", true, true}}};
+                                                          {2, "bank/shop/", true, true},
+                                                          {2, "payout/shop/", true, true},
+                                                          {2, "payout/pub/", true, false},
+                                                          {2, "payout/drop/", false, true}}};
 inline constexpr std::uint32_t keyspace_shards = 2;
 
 /// One of the two stores. It starts without access control.
@@ -42,18 +45,19 @@ public:
 };
 
 struct twin_options {
-  bool real_nodes = false;                 ///< with real time and keyspaces
+  bool real_nodes = false;                 ///< with real time, keyspaces and a workflow
   std::optional<bank_messages> bank = {};  ///< unset: the machine has no actors
 };
 
 /// Writes other users' data to both stores, and compares what alice gets from them.
 ///
-/// Invariant: the stores differ in the names, number and values of other users' keys, in their log entries and
-/// accounts, and in the existence, owners, TTLs and keys of their leases. They agree in what alice may learn:
+/// Invariant: the stores differ in the names, number and values of other users' keys, in their log entries,
+/// accounts and runs, and in the existence, owners, TTLs and keys of their leases. They agree in what alice may learn:
 /// - revisions and log indices: each write of another user takes one, in the same shard of both stores;
 /// - the position of a readable change within its revision;
 /// - whether an ID that she asks for is in use, and which leases without an owner hold a foreign key;
-/// - the existence, version and revisions of the keys under drop/, which she may write but not read.
+/// - the existence, version and revisions of the keys under drop/, which she may write but not read;
+/// - the status of the runs under drop/, which is the response to her cancellation.
 class twin_stores {
 public:
   using sender = std::function<raw_response(std::size_t twin, const raw_request&)>;
@@ -79,6 +83,7 @@ private:
   std::string require(std::size_t twin, const std::string& user, const raw_request& request);
   void grant_lease(std::size_t twin, const std::string& user, std::int64_t id);
   void write_for_others(const std::string& keyspace);
+  void start_runs_for_others(const std::string& keyspace);
   [[nodiscard]] raw_request secret_transaction(std::size_t twin, const std::string& keyspace);
   [[nodiscard]] std::string lease_text(std::size_t twin, std::int64_t id);
   [[nodiscard]] std::string others_data(std::size_t twin);

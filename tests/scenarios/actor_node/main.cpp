@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A node with replicated actors, for actors_test.py. With BANK_UPGRADED set, it is the program's next release.
 // With BANK_TIMERS set, it has timers and messages between a keyspace and group 0. For POOLS, see pools.hpp,
-// and for WORKFLOWS, workflows.hpp.
+// and for WORKFLOWS, workflows.hpp. With BANK_PAYOUTS set, it also has the workflow of the secrecy twins.
 #include "quorate/messages.hpp"
 #include "quorate/replicate.hpp"
 #include "tests/scenarios/actor_node/bank.pb.h"
@@ -102,6 +102,18 @@ struct reminders {
   }
 };
 
+/// Waits for a signal, and returns the amount. It runs in any group.
+struct payout {
+  using signals = quorate::messages<bank::GetBalance>;
+  static std::string key(const bank::Deposit& deposit) { return deposit.account(); }
+  static std::string key(const bank::GetBalance& get) { return get.account(); }
+
+  [[nodiscard]] std::int64_t run(const bank::Deposit& deposit, quorate::flow& flow) const {
+    flow.receive<bank::GetBalance>();
+    return deposit.amount();
+  }
+};
+
 void send_reminder(quorate::state& state) {
   state.send<reminders>("reminders", bank::Remind{});
 }
@@ -126,5 +138,7 @@ int main(int argc, char** argv) {
   else
     parts.actors = {quorate::replicate<accounts<2>, Wipe, Count, GetBalance, Deposit>("bank"),
                     quorate::replicate<accounts<2>, Deposit>("savings")};
+  if (std::getenv("BANK_PAYOUTS") != nullptr)
+    parts.actors.push_back(quorate::make_workflow<payout>("payout"));
   return quorate::run_process(argc, argv, std::move(parts));
 }

@@ -70,8 +70,10 @@ void append_run_step(std::string& out, const workflow_wire::Step& step, std::uin
   if (step.cancelled())
     out += R"(,"cancelled":true)";
   out += R"(,"outcomes":[)";
+  // A sleep is stored as a wait that has timed out.
   for (const auto* separator = ""; const auto& outcome : step.outcomes())
-    append_step_outcome(out += std::exchange(separator, ","), step, outcome);
+    if (step.kind() != workflow_wire::Step::SLEEP)
+      append_step_outcome(out += std::exchange(separator, ","), step, outcome);
   out += "]}";
 }
 

@@ -8,7 +8,7 @@
 #include "runtime/edges/http/pages/kv_json.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
 #include "runtime/edges/http/pages/run_json.hpp"
-#include "runtime/effects/effect_rows.hpp"
+#include "runtime/effects/event_table.hpp"
 #include "runtime/encoding/hex.hpp"
 #include "runtime/machines/actor_machine.hpp"
 #include "runtime/replicated/codec/json_codec.hpp"
@@ -51,21 +51,22 @@ own_request workflow_call(actor_request encoded, response_converter answer) {
 page_result send_to_run(const page_request& asked, const edge_backend& node,
                         std::optional<std::string_view> signal) {
   const auto name = signal ? asked.name.substr(0, asked.name.find('/')) : asked.name;
-  if (auto refusal = refuse_workflow(name, node))
-    return std::move(*refusal);
+  if (auto wrong = refuse_workflow(name, node))
+    return std::move(*wrong);
   const auto& actor = *find_actor(hosted_actors(node), name);
   const auto& input = actor.workflow->input_type;
   auto found = find_json_message(actor, "workflow", signal.value_or(input));
-  if (auto* wrong = std::get_if<http_answer>(&found))
-    return std::move(*wrong);
-  const auto& handler = *std::get<const message_handler*>(found);
-  if (signal && handler.name == input)
-    return error_answer(http_error::not_found, in_quotes(input) +
-                                                   " is the workflow's input; its signals are: " +
-                                                   quorate::listed(actor.workflow->signal_types) + ".");
+  auto* refusal = std::get_if<http_answer>(&found);
+  const auto* handler = refusal == nullptr ? std::get<const message_handler*>(found) : nullptr;
+  if (signal && (refusal != nullptr ? refusal->status == 404 : handler->name == input))
+    return error_answer(http_error::not_found,
+                        "Unknown or ambiguous signal " + in_quotes(*signal) + "; the signals of " +
+                            in_quotes(name) + " are: " + quorate::listed(actor.workflow->signal_types) + ".");
+  if (refusal != nullptr)
+    return std::move(*refusal);
   own_request call;
   call.request.kind = request_kind::write;
-  if (auto wrong = read_json_message(actor, handler, asked.body, call))
+  if (auto wrong = read_json_message(actor, *handler, asked.body, call))
     return std::move(*wrong);
   std::string fields;
   append_bytes_field(fields, "key", std::string_view{call.request.key}.substr(actor.name.size() + 1));
@@ -303,6 +304,7 @@ page_result get_run_result(const page_request& asked, const edge_backend& node) 
     const auto& key = call->request.key;
     stream_wish stream{.key = key, .prefix = key, .service = actor_service};
     stream.routing_key = routing_key(key);
+    stream.only_key = {key, outline_of_actor_event};
     call->answer = std::bind_front(report_answer, append_reported_end);
     call->then =
         std::make_shared<stream_wait>(stream_wait{std::move(stream), begin_after_report, answer_if_run_ended,

@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Single turns of a run, in states that a cluster takes too long to reach.
+#include "actors/probe_view.hpp"
+#include "runtime/effects/effect_tables.hpp"
+#include "runtime/effects/event_table.hpp"
+#include "runtime/effects/workflow_requests.hpp"
+#include "runtime/machines/actor_host.hpp"
+#include "runtime/state/machine_view.hpp"
+#include "tests/workflows/program.hpp"
+
+namespace workflows_test {
+
+namespace {
+
+using quorate::errc;
+namespace built_in = quorate::workflow_messages;
+
+/// One replica of the workflow's shard, with the run "a".
+class lone_shard {
+public:
+  /// It continues from the rows of `below`, and leaves them unchanged.
+  lone_shard(const quorate::store_view& below, const script::function& body)
+      : rows{&below}, host_{std::make_shared<const std::vector<quorate::replicated_actor>>(release(body))} {
+    host_.set_shard(script::keyspace, 0);
+    host_.enable(host_.features(), rows);
+  }
+
+  template <class Message>
+  errc send(const Message& message) {
+    return execute(quorate::make_actor_request(
+        {"script", quorate::message_name<Message>(), message.run, quorate::encode_value(message)}, false));
+  }
+
+  /// Reports that the task has this result.
+  errc report(const quorate::effect_wire::Task& task, std::int64_t result) {
+    quorate::effect_wire::Answer answer;
+    *answer.mutable_ticket() = task.ticket();
+    answer.mutable_outcome()->set_type(task.result_type());
+    answer.mutable_outcome()->set_body(quorate::encode_value(result));
+    return execute(quorate::workflow_request("script", built_in::task_done, "a", answer));
+  }
+
+  [[nodiscard]] quorate::effect_wire::Task last_task() const {
+    namespace layout = quorate::effect_rows;
+    const auto row = rows.get(layout::key(layout::event, quorate::read_effects_head(rows).event_last()));
+    const auto event = layout::parse<quorate::effect_wire::Event>(row.value());
+    REQUIRE(event.has_task());
+    return event.task();
+  }
+
+  [[nodiscard]] quorate::workflow_wire::Run run() const {
+    const auto show =
+        quorate::workflow_request("script", built_in::show, "a", quorate::workflow_wire::Show{});
+    const auto response = host_.query(show.body.view().substr(1), rows);
+    REQUIRE(response.code == errc::ok);
+    return quorate::effect_rows::parse<quorate::workflow_wire::Report>(response.body).run();
+  }
+
+  quorate::batch_state rows;
+
+private:
+  errc execute(const quorate::actor_request& request) {
+    quorate::command_view command{};
+    command.key = request.key;
+    command.body = request.body.view().substr(1);
+    command.time_ms = 1'000'000;
+    std::vector<quorate::machine_answer> answers;
+    host_.apply(quorate::log_index{++index_}, {&command, 1}, rows, answers);
+    return answers.at(0).code;
+  }
+
+  quorate::actor_host host_;
+  std::uint64_t index_ = 0;
+};
+
+}  // namespace
+
+TEST_CASE("a worker's report advances its run while the event table is full") {
+  const quorate::probe_view empty;
+  lone_shard shard{empty, [](const Begin& begin, quorate::flow& flow) {
+                     const auto square = *flow.perform<std::int64_t>(Square{begin.number});
+                     return std::to_string(*flow.perform<std::int64_t>(Square{square}));
+                   }};
+  REQUIRE(shard.send(Begin{"a", 2}) == errc::ok);
+  // The worker's cursor holds back all events.
+  shard.rows.put(std::string{quorate::effect_rows::consumer} + "script/squarer", "");
+  quorate::effect_tables tables{shard.rows};
+  tables.head().set_events(quorate::event_retention{}.events_max);
+  tables.save();
+
+  CHECK(shard.send(Begin{"b", 2}) == errc::overloaded);
+  CHECK(shard.report(shard.last_task(), 4) == errc::ok);
+  CHECK(shard.report(shard.last_task(), 16) == errc::ok);
+  CHECK(shard.run().result() == quorate::encode_value(std::string{"16"}));
+}
+
+TEST_CASE("after a restore, the result of a lost task does not answer another task of the same step") {
+  const script::function square_length = [](const Begin&, quorate::flow& flow) {
+    return std::to_string(*flow.perform<std::int64_t>(Square{std::ssize(flow.receive<Say>().text)}));
+  };
+  const quorate::probe_view empty;
+  lone_shard backup{empty, square_length};
+  REQUIRE(backup.send(Begin{"a"}) == errc::ok);
+  lone_shard lost{backup.rows, square_length};
+  REQUIRE(lost.send(Say{"a", "xx"}) == errc::ok);
+  lone_shard restored{backup.rows, square_length};
+  REQUIRE(restored.send(Say{"a", "xxx"}) == errc::ok);
+
+  CHECK(restored.report(lost.last_task(), 4) == errc::ok);
+  REQUIRE(!quorate::has_ended(restored.run()));
+  CHECK(restored.report(restored.last_task(), 9) == errc::ok);
+  CHECK(restored.run().result() == quorate::encode_value(std::string{"9"}));
+}
+
+TEST_CASE("waiting signals have a budget, which each received one returns") {
+  std::string text;
+  std::uint32_t fitting = 1'000;
+  SUBCASE("their number") {}
+  SUBCASE("their bytes") {
+    text.assign(60'000, 'x');
+    fitting = 17;
+  }
+  const quorate::probe_view empty;
+  lone_shard shard{empty, [](const Begin&, quorate::flow& flow) -> std::string {
+                     for (;;) {
+                       flow.receive<Nudge>();
+                       flow.receive<Say>();
+                     }
+                   }};
+  REQUIRE(shard.send(Begin{"a"}) == errc::ok);
+  CHECK(shard.send(Say{"a", std::string(70'000, 'x')}) == errc::precondition_failed);
+  for (std::uint32_t i = 0; i < fitting; ++i)
+    REQUIRE(shard.send(Say{"a", text}) == errc::ok);
+  CHECK(shard.send(Say{"a", text}) == errc::precondition_failed);
+  // The signal that the run waits for needs no room.
+  CHECK(shard.send(Nudge{"a"}) == errc::ok);
+  CHECK(shard.send(Say{"a", text}) == errc::ok);
+  CHECK(shard.send(Say{"a", text}) == errc::precondition_failed);
+  CHECK(shard.run().signals() == fitting);
+}
+
+}  // namespace workflows_test
