@@ -120,7 +120,8 @@ Quorate needs Linux and the following, with development files. Versions are the 
   Libraries:  Protobuf 3.21 with protoc, RocksDB 7.8 (shared, with LZ4 and its CMake files), OpenSSL 3.0,
               Boost 1.74 (headers), spdlog 1.10, nlohmann-json 3.11, libsodium 1.0.18, CLI11 2.1,
               prometheus-cpp 1.0, nghttp2 1.52, yaml-cpp 0.7, libxcrypt 4.4, doctest 2.4
-  Optional:   jemalloc (faster nodes), npm (web console), wslay 1.1 (WebSockets on the etcd port), ccache
+  Optional:   jemalloc (faster nodes), npm (web console), wslay 1.1 (WebSockets on the etcd port), ccache,
+              Python 3.9 (the quick start's workflows)
   For tests:  Google Benchmark 1.7, Python 3.11, iproute2, procps, etcdctl 3.4
 cmake/setup.sh builds CAF 0.18.7. See docs/installing.md, "Other systems".
 TEXT

@@ -17,15 +17,17 @@ Usage: samples/quickstart.sh [--keep]
 
 Installs missing dependencies (cmake/setup.sh), builds node_runtime, and starts the three nodes of
 samples/cluster.conf on this machine, with empty data directories and certificates in certs/.
-Appends and reads through each node, kills and restarts one node under load, replaces a node that
-lost its disk, and stops the cluster. The first run takes many minutes to build; later runs take seconds.
+Appends and reads through each node, kills and restarts one node under load, and replaces a node that
+lost its disk. Then runs the workflows of samples/checkout on three more nodes with free ports, kills
+one of these, and checks that each workflow took effect exactly once. Finally stops all nodes.
+The first run takes many minutes to build; later runs take seconds.
 
-  --keep   leave the three nodes running and print commands to use and stop them
+  --keep   leave the first three nodes running and print commands to use and stop them
   --help   show this help
 
 Environment:
   QUORATE_SPEC=FILE           use another three-node config file, for example with other ports
-  QUORATE_NODE_RUNTIME=FILE   run this node_runtime; install and build nothing
+  QUORATE_NODE_RUNTIME=FILE   run this node_runtime; install and build nothing, and skip the workflows
 TEXT
 }
 
@@ -85,12 +87,13 @@ make_certificates() {
 
 data=
 appenders=()
+failover=
 kept=no
 
 running() { kill -0 "$1" 2>/dev/null; }
 
 stop_all() {
-  local p tries=0 left=("${appenders[@]}" "${pid[@]}")
+  local p tries=0 left=(${failover:+"$failover"} "${appenders[@]}" "${pid[@]}")
   for p in "${left[@]}"; do kill -TERM "$p" 2>/dev/null || true; done
   for p in "${left[@]}"; do
     while running "$p" && ((tries++ < 100)); do sleep 0.05; done
@@ -125,8 +128,8 @@ trap 'exit 129' HUP
 
 build() {
   step "Installing dependencies and building"
-  say "Debian packages and CAF come first, then node_runtime itself, in build/release."
-  say "The first run takes about $((2 + 23 / $(nproc))) minutes; the build prints a better estimate as it goes."
+  say "Debian packages and CAF come first, then node_runtime and the checkout sample, in build/release."
+  say "The first run takes about $((2 + 27 / $(nproc))) minutes; the build prints a better estimate as it goes."
   # It has said why in one sentence.
   . cmake/setup.sh || exit 1
   mkdir -p build/release
@@ -135,7 +138,7 @@ build() {
     tail -n 20 "$log" >&2
     die "CMake could not prepare the build; its last lines are above, the full log is in $log."
   }
-  cmake/build.sh build/release node_runtime quorate || exit 1
+  cmake/build.sh build/release node_runtime quorate checkout || exit 1
   runtime=build/release/runtime/node_runtime
   say "$runtime is up to date."
 }
@@ -313,6 +316,31 @@ replace_one() {
   say "$node has caught up on its new disk, and votes again."
 }
 
+# --- the actors -------------------------------------------------------------------------------------
+
+run_workflows() {
+  step "Running the workflows of samples/checkout on three more nodes, and killing one"
+  if [[ -n "${QUORATE_NODE_RUNTIME:-}" ]]; then
+    say "Skipped, because with QUORATE_NODE_RUNTIME the sample is not built."
+    return 0
+  fi
+  # cmake/setup.sh installs Python, except on systems where it installs nothing.
+  if ! python3 -c 'import ctypes, ssl, sys; sys.exit(sys.version_info < (3, 9))' 2>/dev/null; then
+    say "Skipped, because the sample's client and worker need Python 3.9 or later."
+    return 0
+  fi
+  # In the background, because bash delays its traps while it runs a command in the foreground.
+  PYTHONPATH=samples/python python3 -B -u samples/checkout/failover.py \
+    build/release/samples/checkout/checkout "$data/checkout" &
+  failover=$!
+  local code=0
+  wait "$failover" || code=$?
+  failover=
+  ((code == 0)) || die "The checkout sample has failed; the reason is above."
+  rm -rf "${data:?}/checkout"
+  say "The sample's nodes are stopped. Its workflow is one function in samples/checkout/checkout.hpp."
+}
+
 # ----------------------------------------------------------------------------------------------------
 
 read_spec
@@ -347,6 +375,7 @@ compare_logs
 kill_one
 restart_one
 replace_one
+run_workflows
 
 if [[ $keep == yes ]]; then
   kept=yes
@@ -384,6 +413,7 @@ else
 Next steps:
    samples/quickstart.sh --keep   run again, keep the cluster up, and print curl commands to try
    tests/run.sh                   build and run the quick tests
+   docs/tutorial.md               write a replicated actor of your own
    README.md                      overview and links to the manual
 TEXT
 fi

@@ -94,9 +94,7 @@ add_test(NAME console_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/console/nodes.py
 add_test(NAME chat_page_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/console/chat.py" "${PROJECT_BINARY_DIR}")
 
 # The first command of the README, with the programs that are built.
-add_test(NAME quickstart_test COMMAND "${PROJECT_SOURCE_DIR}/samples/quickstart.sh")
-set_tests_properties(quickstart_test PROPERTIES RESOURCE_LOCK sample_ports
-  ENVIRONMENT "QUORATE_NODE_RUNTIME=${PROJECT_BINARY_DIR}/runtime/node_runtime")
+add_test(NAME quickstart_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/quickstart/run.py" "${PROJECT_BINARY_DIR}")
 
 string(REGEX MATCH "-fsanitize" sanitized "${CMAKE_CXX_FLAGS}")
 if(sanitized)

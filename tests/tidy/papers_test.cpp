@@ -267,7 +267,7 @@ bool is_user_page(const std::string& path) {
 /// Lines of user pages that name a feature level, or a release that has a page docs/upgrading/from-VERSION.md.
 strings remarks_on_old_releases(const tree& files) {
   constexpr std::string_view prefix = "docs/upgrading/from-";
-  std::string names = R"re([Ll]evels? (?:below )?\d+)re";
+  std::string names = R"re([Ll]evels? (?:is )?(?:below )?\d+)re";
   for (const auto& [path, text] : files)
     if (path.starts_with(prefix) && is_page(path))
       names += "|" + std::regex_replace(fs::path{path.substr(prefix.size())}.stem().string(),

@@ -1,0 +1,143 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: BSD-3-Clause
+"""Tests samples/quickstart.sh with programs that are already built. Usage: run.py BUILD_DIR [TEST...]"""
+import contextlib
+import os
+import re
+import signal
+import subprocess
+import sys
+import time
+import unittest
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+BUILD = Path(sys.argv.pop(1)).resolve()
+CHECKOUT = BUILD / "samples/checkout/checkout"
+TIMEOUT_SECONDS = 120
+
+sys.path.insert(0, str(ROOT / "tests/docs"))
+from sandbox import Sandbox  # noqa: E402
+
+
+class SandboxCase(unittest.TestCase):
+    def setUp(self) -> None:
+        self.sandbox = self.enterContext(Sandbox(BUILD))
+        self.path = self.sandbox.path
+        self.environment = self.sandbox.environment() | {"PYTHONUNBUFFERED": "1"}
+        self.addCleanup(self.kill_leftovers)
+
+    def processes(self) -> list[int]:
+        """Returns the live processes that this test has started: all of them work in its sandbox."""
+        found = []
+        for folder in Path("/proc").glob("[0-9]*"):
+            with contextlib.suppress(OSError):
+                if (folder / "cwd").readlink() == self.path.resolve():
+                    found.append(int(folder.name))
+        return sorted(found)
+
+    def kill_leftovers(self) -> None:
+        for pid in self.processes():
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGKILL)
+
+    def start(self, *command: str | Path) -> subprocess.Popen[str]:
+        return subprocess.Popen(command, cwd=self.path, env=self.environment, text=True,
+                                stdout=subprocess.PIPE, stderr=subprocess.STDOUT, start_new_session=True)
+
+    def finish(self, process: subprocess.Popen[str], code: int = 0) -> str:
+        output = process.communicate(timeout=TIMEOUT_SECONDS)[0]
+        self.assertEqual(process.returncode, code, output)
+        return output
+
+    def read_until(self, process: subprocess.Popen[str], text: str) -> None:
+        assert process.stdout
+        output = ""
+        while text not in output:
+            line = process.stdout.readline()
+            self.assertTrue(line, output)
+            output += line
+
+    def write_script(self, name: str, text: str) -> Path:
+        script = self.path / name
+        script.parent.mkdir(exist_ok=True)
+        script.write_text(f"#!/bin/sh\n{text}\n")
+        script.chmod(0o755)
+        return script
+
+
+class QuickStartTest(SandboxCase):
+    def replace_build(self) -> None:
+        """Lets the script take the path of a fresh clone. Its build links the targets that it asks for."""
+        del self.environment["QUORATE_NODE_RUNTIME"]
+        (self.path / "build/release").unlink()
+        self.write_script("cmake/setup.sh", 'PATH="$PWD/cmake:$PATH"')
+        self.write_script("cmake/cmake", "")
+        self.write_script("cmake/build.sh", f"""for target; do case $target in
+            node_runtime) ln -s '{BUILD}/runtime' "$1" ;;
+            checkout) ln -s '{BUILD}/samples' "$1" ;;
+            esac; done""")
+
+    def assert_nothing_is_left(self) -> None:
+        self.assertEqual(self.processes(), [])
+        self.assertEqual(list(self.path.glob("build/quickstart.*")), [])
+
+    def test_ends_with_workflows_and_keeps_only_the_first_cluster(self) -> None:
+        self.replace_build()
+        self.environment["QUORATE_IDENTITY"] = "certs/of-another-cluster"
+        output = self.finish(self.start("samples/quickstart.sh", "--keep"))
+        self.assertRegex(output, r"(?s)votes again.*n1 got SIGKILL.*All 30 workflows.*All steps succeeded")
+        self.assertIn("2460 before - 24 x 30 = 1740 now", output)
+        self.assertIn("150 before - 24 = 126 now", output)
+        [kept] = re.findall(r"(?m)^ +kill ([\d ]+)$", output)
+        self.assertEqual(self.processes(), sorted(map(int, kept.split())))
+        self.assertEqual(list(self.path.glob("build/quickstart.*/checkout")), [])
+
+    def test_ctrl_c_during_the_workflows_stops_everything(self) -> None:
+        self.replace_build()
+        script = self.start("samples/quickstart.sh", "--keep")
+        self.read_until(script, "clients on http://")
+        os.killpg(script.pid, signal.SIGINT)
+        self.assertNotIn("Traceback", self.finish(script, 130))
+        self.assert_nothing_is_left()
+
+    def test_a_given_runtime_skips_the_workflows(self) -> None:
+        output = self.finish(self.start("samples/quickstart.sh"))
+        self.assertRegex(output, r"(?s)Skipped.*QUORATE_NODE_RUNTIME.*All steps succeeded")
+        self.assertNotIn("clients on http://", output)
+        self.assert_nothing_is_left()
+
+
+class FailoverTest(SandboxCase):
+    def start_failover(self, program: Path = CHECKOUT) -> subprocess.Popen[str]:
+        self.environment["PYTHONPATH"] = "samples/python"
+        return self.start("samples/checkout/failover.py", program, "data")
+
+    def test_a_second_charge_is_found(self) -> None:
+        script = self.path / "samples/checkout/failover.py"
+        payment = 'checkout.signal("Pay", {"order": order.order})'
+        charge = 'order.order == "order-7" and add(cluster, "payments", order.customer, -PRICE)'
+        script.write_text(script.read_text().replace(payment, f"{payment}; {charge}"))
+        output = self.finish(self.start_failover(), 1)
+        self.assertIn("order-7 has ended with Outcome(result='paid', balance=40,", output)
+        self.assertEqual(self.processes(), [])
+
+    def test_a_node_that_fails_is_named(self) -> None:
+        program = self.write_script("broken", '[ "$3" = n2 ] || exec sleep 600; echo no space; exit 1')
+        output = self.finish(self.start_failover(program), 1)
+        self.assertIn("checkout: n2 has stopped with code 1: no space", output)
+        self.assertEqual(self.processes(), [])
+
+    def test_the_nodes_end_with_a_killed_script(self) -> None:
+        script = self.start_failover()
+        self.read_until(script, "n3  process")
+        script.kill()
+        self.finish(script, -signal.SIGKILL)
+        deadline = time.monotonic() + 10
+        while self.processes() and time.monotonic() < deadline:
+            time.sleep(0.02)
+        self.assertEqual(self.processes(), [])
+
+
+if __name__ == "__main__":
+    unittest.main()
