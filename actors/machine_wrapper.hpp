@@ -153,6 +153,20 @@ public:
     if (in_shard_ != nullptr)
       in_shard_->set_shard(keyspace, shard);
   }
+  [[nodiscard]] status check_split(const store_view& state) const override {
+    return in_shard_ != nullptr ? in_shard_->check_split(state) : shard_aware::check_split(state);
+  }
+  void inherit(machine_state& state, std::uint32_t earlier_shards) const override {
+    if (in_shard_ != nullptr)
+      in_shard_->inherit(state, earlier_shards);
+  }
+  [[nodiscard]] bool needs_pruning(const store_view& state) const override {
+    return in_shard_ != nullptr && in_shard_->needs_pruning(state);
+  }
+  void prune(machine_state& state) const override {
+    if (in_shard_ != nullptr)
+      in_shard_->prune(state);
+  }
 
 private:
   std::unique_ptr<state_machine> inner_;

@@ -2,10 +2,15 @@
 // An optional hook of a state machine that behaves differently in a keyspace.
 #pragma once
 
+#include "actors/errors.hpp"
+
 #include <cstdint>
 #include <string_view>
 
 namespace quorate {
+
+class machine_state;
+class store_view;
 
 /// A second base class for a `state_machine`. Most machines run in a shard unchanged and do not need it.
 class shard_aware {
@@ -19,6 +24,23 @@ public:
   /// Called once, directly before `run_in_shard`, with the name of the keyspace and the number of the shard. A shard that
   /// returns as NAME-recovered keeps its earlier name.
   virtual void set_shard(std::string_view /*keyspace*/, std::uint32_t /*shard*/) {}
+
+  // When a keyspace gets more shards, each new shard begins with a copy of the whole shard that had its keys. A row that
+  // belongs to another shard is *foreign*. The functions below must be deterministic, as `apply` is.
+
+  /// Returns why `state` cannot be divided among more shards. The default always refuses.
+  [[nodiscard]] virtual status check_split(const store_view& /*state*/) const {
+    return failure{errc::precondition_failed,
+                   "its state machine does not override shard_aware::check_split, so it cannot divide its rows"};
+  }
+  /// Called once on the new shard's copy, before its first command, to record that it has foreign rows. From then on, no
+  /// command or query may see them. The copy may itself have unpruned rows of an earlier split. The work must be bounded.
+  /// \pre `check_split` accepted the state, and the number of shards is `earlier_shards` times a power of two above 1
+  virtual void inherit(machine_state& /*state*/, std::uint32_t /*earlier_shards*/) const {}
+  /// Whether `prune` has work left. Called from any thread, and only in a keyspace that has been split.
+  [[nodiscard]] virtual bool needs_pruning(const store_view& /*state*/) const { return false; }
+  /// Erases a bounded number of foreign rows. It runs through the shard's log until `needs_pruning` returns false.
+  virtual void prune(machine_state& /*state*/) const {}
 };
 
 }  // namespace quorate

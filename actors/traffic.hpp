@@ -44,6 +44,8 @@ struct shard_selector {
   scope part = scope::key;
   std::uint32_t shard = 0;
   std::string machine = {};  ///< that the body was encoded for; empty: any
+  /// The keyspace's number of shards, to which `shard` refers. 0: not stated, which a keyspace that has been split refuses.
+  std::uint32_t shards = 0;
 };
 
 /// What one client asks of the cluster.

@@ -6,6 +6,7 @@
 #include "runtime/cli/backup_file.hpp"
 #include "runtime/cli/backup_restore.hpp"
 #include "runtime/cli/output.hpp"
+#include "runtime/cli/restored_shards.hpp"
 #include "runtime/cli/verbs.hpp"
 
 #include <nlohmann/json.hpp>
@@ -13,7 +14,7 @@
 namespace quorate::cli {
 
 int run_backup_restore(const invocation& args) {
-  for (const std::string option : {"--as", "--other-keyspace"})
+  for (const std::string option : {"--as", "--other-keyspace", "--shards"})
     if (args.has(option) && !args.has("--keyspace"))
       throw std::invalid_argument{option + " needs --keyspace"};
   const auto key = chosen_backup_key(args);
@@ -103,7 +104,7 @@ void add_backup_commands(command& root) {
   backup.add("restore", "Restore the keyspaces of a cluster that was started from a backup",
              "quorate backup restore backups",
              {source, key, text_value("--keyspace", "Restore only this keyspace, into any cluster"),
-              text_value("--as", "Give that keyspace this name"),
+              text_value("--as", "Give that keyspace this name"), restored_shards_option(),
               flag("--paused", "Hold the actors' timers and messages until quorate actor resume"),
               flag("--other-keyspace", "Allow its data in the unavailable shards of another keyspace"),
               number_value("--replicas", "Replicas of each shard (default: the keyspace's)").between(1, 9),

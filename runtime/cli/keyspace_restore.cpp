@@ -4,13 +4,16 @@
 #include "runtime/backup/source_kind.hpp"
 #include "runtime/cli/backup_manifest.hpp"
 #include "runtime/cli/keyspace_backup.hpp"
+#include "runtime/cli/restored_shards.hpp"
 #include "runtime/cli/scratch_directory.hpp"
 #include "runtime/cli/shard_replacer.hpp"
 #include "runtime/cli/verbs.hpp"
 #include "runtime/shards/map_identity.hpp"
+#include "runtime/shards/shard_ancestry.hpp"
 #include "runtime/shards/shard_limits.hpp"
 
 #include <algorithm>
+#include <map>
 #include <numeric>
 
 namespace quorate::cli {
@@ -50,18 +53,15 @@ bool may_continue_restore(const shard_replacer& cluster, const std::vector<std::
 
 /// Returns all shards if the keyspace does not exist, and otherwise those that cannot serve.
 std::vector<std::uint32_t> shards_to_restore(const invocation& args, const shard_replacer& cluster,
-                                             const backup_manifest& backup) {
+                                             const backup_manifest& backup, std::uint32_t count) {
   if (!cluster.keyspace()) {
-    std::vector<std::uint32_t> all(backup.shards.size());
+    std::vector<std::uint32_t> all(count);
     std::iota(all.begin(), all.end(), 0U);
     return all;
   }
   const auto& keyspace = *cluster.keyspace();
   const auto& name = keyspace.info.name;
   const auto remedy = "; restore under another name";
-  if (keyspace.shards.size() != backup.shards.size() || keyspace.info.machine != backup.machine)
-    throw std::runtime_error{"the keyspace " + name +
-                             " has another number of shards or another machine than the backup" + remedy};
   auto shards = cluster.restorable_shards();
   if (shards.empty())
     throw std::runtime_error{"nothing was restored: every shard of the keyspace " + name + " has a majority" +
@@ -129,16 +129,27 @@ json verify_keyspace_backup(const std::filesystem::path& directory) {
 int restore_keyspace(const invocation& args, const backup_manifest& backup,
                      const std::filesystem::path& directory) {
   shard_replacer cluster{args};
-  auto shards = shards_to_restore(args, cluster, backup);
-  const auto lacking =
-      std::erase_if(shards, [&](std::uint32_t shard) { return backup.shards[shard].file.empty(); });
+  const auto count = restored_shard_count(args, cluster, backup);
+  const auto saved = static_cast<std::uint32_t>(backup.shards.size());
+  const auto divided = count == saved ? 0 : count;
+  const auto file_of = [&](std::uint32_t shard) {
+    return backup.shards[ancestor_shard(shard, count, saved)].file;
+  };
+  auto shards = shards_to_restore(args, cluster, backup, count);
+  const auto lacking = std::erase_if(shards, [&](std::uint32_t shard) { return file_of(shard).empty(); });
   std::optional<shard_sources> sources;
   if (cluster.keyspace())
     sources.emplace(args.settings(), *cluster.keyspace(), cluster.nodes(), true);
   std::vector<std::string> losses;
+  std::map<std::uint32_t, json> files;
   for (const auto shard : shards) {
-    const auto file = verify_shard_file(directory / backup.shards[shard].file, shard, backup);
-    if (auto loss = sources ? loss_by_restore(cluster, *sources, shard, file) : ""; !loss.empty())
+    const auto [file, is_new] = files.try_emplace(ancestor_shard(shard, count, saved));
+    if (is_new)
+      file->second = verify_shard_file(directory / file_of(shard), file->first, backup);
+    // Any shard's rows may keep the machine from splitting, and the keyspace must not be left half restored.
+    if (is_new && divided != 0 && !cluster.keyspace() && backup.machine != keyspace_defaults::machine)
+      cluster.check(shard, directory / file_of(shard), divided);
+    if (auto loss = sources ? loss_by_restore(cluster, *sources, shard, file->second) : ""; !loss.empty())
       losses.push_back(std::move(loss));
   }
   cluster.confirm(losses);
@@ -150,7 +161,7 @@ int restore_keyspace(const invocation& args, const backup_manifest& backup,
     print_note("nodes from before the cluster's recovery may have later writes; if they return with --join, "
                "their replicas appear in a keyspace whose name ends in -recovered");
   for (const auto shard : shards)
-    cluster.replace(shard, directory / backup.shards[shard].file, backup.replicas);
+    cluster.replace(shard, directory / file_of(shard), backup.replicas, divided);
   cluster.finish(lacking == 0);
   if (backup.machine == actor_keyspace_machine && backup.keyspace != args.text("name"))
     print_note("shards with pending timers or messages of actors are paused until you run quorate actor "
@@ -246,7 +257,8 @@ void add_keyspace_restore_commands(command& keyspace) {
           .by_default("10m");
   keyspace.add("restore", "Create a keyspace from a backup, or replace its shards that have no majority",
                "quorate keyspace restore users backups/users",
-               {name, text_value("directory", "Directory of the backup").required(), replicas, yes,
+               {name, text_value("directory", "Directory of the backup").required(), replicas,
+                restored_shards_option(), yes,
                 flag("--paused", "Hold the actors' timers and messages until quorate actor resume"),
                 flag("--other-keyspace", "Allow the backup of another keyspace"), wait},
                run_keyspace_restore);

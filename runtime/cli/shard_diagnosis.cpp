@@ -38,6 +38,8 @@ public:
         const auto found = std::ranges::any_of(nodes, [&](const node_report* r) { return is_named(*r); });
         if (node.value("reachable", found || std::ranges::none_of(all, is_named)))
           up_.insert(name);
+        if (node.value("holds_shards", false) && !node.value("draining", false) && up_.contains(name))
+          holders_.insert(name);
         zones_[name] = text_of(node, "zone");
         if (node.value("draining", false))
           warn("draining", name, name + " is being removed, once its shard replicas have moved",
@@ -55,6 +57,34 @@ public:
     check_tolerance(keyspace);
     check_moves(keyspace);
     check_zones(keyspace);
+  }
+
+  /// Warns if there are fewer replicas than nodes that take them. Otherwise the planner gives each node some.
+  void check_unused_nodes(const std::vector<keyspace_info>& keyspaces) {
+    const auto replicas_of = [](const keyspace_info& one) {
+      return one.dropping ? 0 : one.shards.size() * one.replicas;
+    };
+    std::size_t replicas = 0;
+    auto unused = holders_;
+    for (const auto& keyspace : keyspaces) {
+      replicas += replicas_of(keyspace);
+      for (const auto& shard : keyspace.shards)
+        for (const auto& node : shard.target)
+          unused.erase(node);
+    }
+    if (replicas == 0 || replicas >= holders_.size() || unused.empty())
+      return;
+    const auto& largest = *std::ranges::max_element(keyspaces, {}, replicas_of);
+    auto shards = 2 * largest.shards.size();
+    while (shards * largest.replicas < holders_.size())
+      shards *= 2;
+    keyspace_ = largest.name;
+    warn("unused_nodes", "",
+         "the keyspaces have too few shards for " + count_text(holders_.size(), "node") + ", so " +
+             listed(std::vector<std::string>(unused.begin(), unused.end())) + " can get no replica",
+         "To use them, stop the writes to " + keyspace_ +
+             ", back it up, drop it, and run quorate keyspace restore " + keyspace_ +
+             " DIR --shards=" + std::to_string(shards) + ". Or create further keyspaces.");
   }
 
   void report_waiting(const waiting_keyspace_info& keyspace) {
@@ -281,6 +311,7 @@ private:
 
   bool has_majority_;  ///< group 0, without which no replica can be moved or replaced
   std::set<std::string> up_;
+  std::set<std::string> holders_;             ///< the nodes that are up and take replicas
   std::map<std::string, std::string> zones_;  ///< by node
   std::string keyspace_;                      ///< that the next finding is about
   std::vector<finding> findings_;
@@ -294,6 +325,7 @@ std::vector<finding> diagnose_shards(const node_report& reference,
   shard_examination examined{reference, nodes, all};
   for (const auto& keyspace : reference.keyspaces)
     examined.check(keyspace);
+  examined.check_unused_nodes(reference.keyspaces);
   // The nodes' config files may differ, and a node that lags may wait for a keyspace that exists.
   std::set<std::string> seen;
   for (const auto& keyspace : reference.keyspaces)

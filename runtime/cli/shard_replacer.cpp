@@ -85,10 +85,12 @@ std::size_t shards_before(const std::vector<node_report>& nodes, const std::stri
   return count;
 }
 
-shard_content content_of_file(const std::filesystem::path& file) {
-  return {file.filename(), std::filesystem::file_size(file), [file](const backups::byte_sink& sink) {
+shard_content content_of_file(const std::filesystem::path& file, std::uint32_t shards, bool dry_run) {
+  return {file.filename(), std::filesystem::file_size(file),
+          [file](const backups::byte_sink& sink) {
             backups::open_directory_target(file.parent_path())->read(file.filename(), sink);
-          }};
+          },
+          shards, dry_run};
 }
 
 }  // namespace
@@ -158,6 +160,9 @@ void shard_replacer::replace_at(const node_report& node, std::uint32_t shard, co
                                  {"replicas", std::to_string(replicas)},
                                  {"into", keyspace_ && knows_ids ? keyspace_->id : ""},
                                  {"paused", args_.has("--paused") ? "true" : ""},
+                                 {"shard", content.shards != 0 ? std::to_string(shard) : ""},
+                                 {"shards", content.shards != 0 ? std::to_string(content.shards) : ""},
+                                 {"dry_run", content.dry_run ? "true" : ""},
                                  {"empty", content.read ? "" : std::to_string(shard)}});
   ask(patient, {"POST", path_ + "/restore" + query, {}, {}, true, repetition::harmless});
 }
@@ -173,10 +178,12 @@ keyspace_layout shard_replacer::current_layout() {
 }
 
 bool shard_replacer::send(std::uint32_t shard, const shard_content& content, std::uint32_t replicas) {
-  apply_replicas_option();
+  if (!content.dry_run)
+    apply_replicas_option();
   if (args_.has("--replicas"))
     replicas = static_cast<std::uint32_t>(args_.number("--replicas"));
-  const auto lead = "shard " + std::to_string(shard) + " was not restored";
+  const auto lead =
+      content.dry_run ? "nothing was restored" : "shard " + std::to_string(shard) + " was not restored";
   std::string why;
   // Each shard starts at another node, and a repeated command at the same one, which then drops the earlier upload.
   const auto first = shards_before(serving_, args_.text("name")) + shard;
@@ -184,6 +191,8 @@ bool shard_replacer::send(std::uint32_t shard, const shard_content& content, std
     const auto& node = serving_[(first + tried) % serving_.size()];
     try {
       replace_at(node, shard, content, replicas);
+      if (content.dry_run)
+        return true;
       replaced_.push_back({{"shard", shard}, {"node", node.name()}});
       rows_.push_back({std::to_string(shard), node.name()});
       awaited_.insert(shard);
@@ -195,7 +204,9 @@ bool shard_replacer::send(std::uint32_t shard, const shard_content& content, std
         return false;
       }
       why += "; " + node.name() + ": " + e.what();
-      if (e.error == "forbidden" || e.error == "keyspace_exists" || e.error == "wrong_field")
+      const auto is_indivisible = content.dry_run && e.error == "invalid_command";
+      if (e.error == "forbidden" || e.error == "keyspace_exists" || e.error == "wrong_field" ||
+          is_indivisible)
         throw keyspace_rejected{lead + why};
     } catch (const unreachable& e) {
       why += "; " + node.name() + ": " + e.what();
@@ -204,10 +215,15 @@ bool shard_replacer::send(std::uint32_t shard, const shard_content& content, std
   throw unreachable{lead + (why.empty() ? ": no node responds" : why)};
 }
 
-void shard_replacer::replace(std::uint32_t shard, const std::filesystem::path& file, std::uint32_t replicas) {
+void shard_replacer::check(std::uint32_t shard, const std::filesystem::path& file, std::uint32_t shards) {
+  send(shard, content_of_file(file, shards, true), 1);
+}
+
+void shard_replacer::replace(std::uint32_t shard, const std::filesystem::path& file, std::uint32_t replicas,
+                             std::uint32_t shards) {
   apply_replicas_option();
   try {
-    send(shard, file.empty() ? shard_content{} : content_of_file(file), replicas);
+    send(shard, file.empty() ? shard_content{} : content_of_file(file, shards, false), replicas);
   } catch (const keyspace_rejected&) {
     throw;
   } catch (const std::runtime_error& e) {

@@ -18,6 +18,9 @@ struct shard_content {
   std::uint64_t bytes = 0;  ///< approximate
   /// Passes a whole snapshot to the sink, or throws. Null: the shard becomes empty.
   std::function<void(const backups::byte_sink&)> read = {};
+  /// Not 0: the snapshot is of an ancestor, and fills a shard of a keyspace with so many shards.
+  std::uint32_t shards = 0;
+  bool dry_run = false;  ///< the node only checks it
 };
 
 /// Every other shard of the keyspace would fail in the same way.
@@ -52,8 +55,11 @@ public:
   /// Throws `unreachable` if a later attempt may succeed.
   bool send(std::uint32_t shard, const shard_content& content, std::uint32_t replicas);
   /// Sends the snapshot in `file`, or with an empty path makes the shard empty. A failure of this shard alone is printed, and
-  /// makes `finish` throw.
-  void replace(std::uint32_t shard, const std::filesystem::path& file, std::uint32_t replicas);
+  /// makes `finish` throw. See shard_content for `shards`.
+  void replace(std::uint32_t shard, const std::filesystem::path& file, std::uint32_t replicas,
+               std::uint32_t shards = 0);
+  /// Throws unless a node would fill that shard from its ancestor's snapshot in `file`. Changes nothing.
+  void check(std::uint32_t shard, const std::filesystem::path& file, std::uint32_t shards);
   /// Prints the replaced shards. If the keyspace is `complete`, it first waits for them, and no others, as --wait says.
   void finish(bool complete);
 

@@ -21,6 +21,10 @@ struct shard_restore_request {
   /// Makes this shard empty. `upload` is then a new random number, and nothing is uploaded.
   std::optional<std::uint32_t> empty_shard = std::nullopt;
   bool paused = false;  ///< the actors' timers and messages wait until they are resumed
+  /// Not 0: the snapshot fills shard `shard` of so many, which must be its own shard or a descendant.
+  std::uint32_t shards = 0;
+  std::uint32_t shard = 0;
+  bool dry_run = false;  ///< deletes the upload after all checks; the command must then not be executed
 };
 
 /// The caller checks permissions. Thread-safe.
@@ -48,7 +52,7 @@ public:
   prepare_restore(const std::string& keyspace, std::uint64_t id, std::uint32_t replicas) = 0;
   /// The same with all options.
   [[nodiscard]] virtual std::variant<shards::Command, failure> prepare(const shard_restore_request& request) {
-    if (request.into != 0 || request.empty_shard || request.paused)
+    if (request.into != 0 || request.empty_shard || request.paused || request.shards != 0 || request.dry_run)
       return failure{errc::not_spoken, "this node supports only the plain restore of an upload"};
     return prepare_restore(request.keyspace, request.upload, request.replicas);
   }

@@ -174,6 +174,50 @@ void services::set_shard(std::string_view keyspace, std::uint32_t shard) {
       aware->set_shard(keyspace, shard);
 }
 
+status services::check_split(const store_view& state) const {
+  for (const auto& [id, machine] : machines_) {
+    const part_of<store_view> part{id, state};
+    auto has_rows = false;
+    part.scan({}, {}, [&](std::string_view, std::string_view) {
+      has_rows = true;
+      return false;
+    });
+    const auto* aware = dynamic_cast<const shard_aware*>(machine.get());
+    auto refusal = aware != nullptr ? aware->check_split(part) : shard_aware::check_split(part);
+    if (!refusal || !has_rows)
+      continue;
+    if (id >= own_services_from)
+      refusal->message = "service " + std::to_string(id) + ": " + refusal->message;
+    return refusal;
+  }
+  return {};
+}
+
+void services::inherit(machine_state& state, std::uint32_t earlier_shards) const {
+  for (const auto& [id, machine] : machines_) {
+    service_state part{id, state};
+    if (const auto* aware = dynamic_cast<const shard_aware*>(machine.get());
+        aware != nullptr && !aware->check_split(part))
+      aware->inherit(part, earlier_shards);
+  }
+}
+
+bool services::needs_pruning(const store_view& state) const {
+  return std::ranges::any_of(machines_, [&](const auto& service) {
+    const auto* aware = dynamic_cast<const shard_aware*>(service.second.get());
+    return aware != nullptr && aware->needs_pruning(part_of<store_view>{service.first, state});
+  });
+}
+
+void services::prune(machine_state& state) const {
+  for (const auto& [id, machine] : machines_) {
+    service_state part{id, state};
+    if (const auto* aware = dynamic_cast<const shard_aware*>(machine.get());
+        aware != nullptr && aware->needs_pruning(part))
+      aware->prune(part);
+  }
+}
+
 void services::go_on_from_earlier(machine_state& state) const {
   for (const auto& [id, machine] : machines_) {
     service_state part{id, state};

@@ -50,6 +50,11 @@ public:
   [[nodiscard]] machine_answer query(std::string_view request, const store_view& view) const override;
   void run_in_shard(std::uint32_t shards) override;
   void set_shard(std::string_view keyspace, std::uint32_t shard) override;
+  /// A service without rows need not be able to split.
+  [[nodiscard]] status check_split(const store_view& state) const override;
+  void inherit(machine_state& state, std::uint32_t earlier_shards) const override;
+  [[nodiscard]] bool needs_pruning(const store_view& state) const override;
+  void prune(machine_state& state) const override;
 
   [[nodiscard]] bool is_built_in() const override;
   [[nodiscard]] bool is_quick(const command_view& command) const override;

@@ -11,6 +11,7 @@
 #include "runtime/replica/replica.hpp"
 #include "runtime/replica/timekeeper.hpp"
 #include "runtime/shards/map_identity.hpp"
+#include "runtime/shards/pruning_machine.hpp"
 #include "runtime/shards/scoped_machine.hpp"
 
 #include <algorithm>
@@ -76,6 +77,8 @@ std::shared_ptr<state_machine> group::make_machine() const {
   auto machine = node_.shards.machines.at(row.machine())();
   if (auto* aware = dynamic_cast<shard_aware*>(machine.get()))
     aware->set_shard(keyspace_of_machine(row), row.shard());
+  if (row.split_from() != 0)
+    machine = make_pruning_machine(std::move(machine));
   return make_scoped_machine(std::move(machine), row.shard(), row.shards());
 }
 

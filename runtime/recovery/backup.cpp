@@ -160,6 +160,7 @@ bool describe_shard_backup(const node_storage& storage, const shards::Shard& row
   head.set_keyspace(row.keyspace());
   head.set_shard(row.shard());
   head.set_shards(row.shards());
+  head.set_split_from(row.split_from());
   head.set_group(row.group());
   head.set_next(point->next.value);
   describe_state(state, row.machine(), storage, head);

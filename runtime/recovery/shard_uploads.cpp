@@ -41,9 +41,16 @@ status begin_shard(store& state, std::unique_ptr<snapshot_loader>& loader) {
   return {};
 }
 
-status complete_shard(store& state, snapshot_loader& loader, const snapshot_edit& edit = {}) {
-  if (auto failed = loader.finish(edit))
-    return failed;
+status divide_upload(other_state& staged, wire::SnapshotHead& head, const snapshot_division& divide) {
+  auto changes = divide ? divide(head, staged) : store_batch{};
+  if (auto* failed = std::get_if<failure>(&changes))
+    return std::move(*failed);
+  const auto& rows = std::get<store_batch>(changes);
+  return rows.empty() ? status{} : staged.write(rows, log_index{head.next()});
+}
+
+/// \pre the loader has finished
+status complete_shard(store& state, snapshot_loader& loader) {
   const auto start = shard_uploads::start_of(loader.head());
   // A shard that never executed a batch has no rows.
   if (loader.head().next() == 0) {
@@ -178,11 +185,17 @@ bool shard_uploads::is_finished(std::uint64_t id) const {
          std::filesystem::exists(path_of(id, upload_as_file), error);
 }
 
-status shard_uploads::seal(std::uint64_t id, transfer& upload, const snapshot_edit& edit) const {
-  if (auto failed = upload.damage ? upload.damage : complete_shard(*upload.state, *upload.loader, edit))
+status shard_uploads::seal(std::uint64_t id, transfer& upload, const snapshot_edit& edit,
+                           const snapshot_division& divide) const {
+  if (auto failed = upload.damage ? upload.damage : upload.loader->finish(edit))
+    return failed;
+  auto described = upload.loader->head();
+  if (auto failed = divide_upload(upload.loader->staged(), described, divide))
+    return failed;
+  if (auto failed = complete_shard(*upload.state, *upload.loader))
     return failed;
   std::string head;
-  static_cast<void>(put_snapshot_head(head, upload.loader->head()));
+  static_cast<void>(put_snapshot_head(head, described));
   open_->by_id.erase(id);
   const auto folder = path_of(id, growing_upload);
   if (auto failed = files_.replace(folder / "head", head))
@@ -201,11 +214,11 @@ std::variant<wire::SnapshotHead, failure> shard_uploads::saved_head(std::uint64_
                  "this node has no upload " + std::to_string(id) + "; upload the file first"};
 }
 
-std::variant<wire::SnapshotHead, failure> shard_uploads::finish(std::uint64_t id,
-                                                                const snapshot_edit& edit) const {
+std::variant<wire::SnapshotHead, failure> shard_uploads::finish(std::uint64_t id, const snapshot_edit& edit,
+                                                                const snapshot_division& divide) const {
   const std::lock_guard lock{open_->mutex};
   if (const auto found = open_->by_id.find(id); found != open_->by_id.end() && !is_finished(id))
-    if (const auto failed = seal(id, found->second, edit)) {
+    if (const auto failed = seal(id, found->second, edit, divide)) {
       remove(id);
       return failure{failed->code == errc::corrupt ? errc::invalid_command : failed->code, failed->message};
     }
@@ -225,6 +238,8 @@ status shard_uploads::load(std::uint64_t id, store& state) const {
   auto failed = std::filesystem::exists(file, ignored)
                     ? file_as_source(file)(sink)
                     : read_store_as_snapshot(path_of(id, finished_upload) / "state", std::get<0>(head), sink);
+  if (!failed)
+    failed = loader->finish();
   if (!failed)
     failed = complete_shard(state, *loader);
   if (!failed)

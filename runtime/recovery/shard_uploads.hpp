@@ -9,6 +9,11 @@
 
 namespace quorate {
 
+/// Turns a verified snapshot into that of one of its shard's descendants. It changes the header, and returns the changes to the
+/// rows. May be null.
+using snapshot_division =
+    std::function<std::variant<store_batch, failure>(wire::SnapshotHead&, const store_view&)>;
+
 /// The folder `uploads` among a node's shards. An upload's rows go straight into a store of their own, in `<ID>.part`. Once
 /// verified, that folder becomes `<ID>.store`. Earlier versions left a file, `<ID>.snapshot`, which `load` still reads.
 /// Durability: an upload is durable after `finish`. Until then, only this object and its copies can continue it.
@@ -23,9 +28,9 @@ public:
   /// Errors: invalid_command for a gap, overloaded, disk_full, io_failed.
   [[nodiscard]] status write(std::uint64_t id, std::uint64_t offset, std::string_view piece) const;
   /// Verifies the whole upload and returns its header. Deletes it if it is no intact snapshot of a shard.
-  /// Errors: invalid_command, io_failed.
-  [[nodiscard]] std::variant<wire::SnapshotHead, failure> finish(std::uint64_t id,
-                                                                 const snapshot_edit& edit = {}) const;
+  /// Only the first call for an upload edits and divides it. Errors: invalid_command, io_failed, and those of `divide`.
+  [[nodiscard]] std::variant<wire::SnapshotHead, failure>
+  finish(std::uint64_t id, const snapshot_edit& edit = {}, const snapshot_division& divide = {}) const;
   [[nodiscard]] bool is_finished(std::uint64_t id) const;
   /// Makes a finished upload the content of `state`, at `start_of` its header. Errors: corrupt, io_failed.
   [[nodiscard]] status load(std::uint64_t id, store& state) const;
@@ -50,7 +55,8 @@ private:
   [[nodiscard]] status begin(std::uint64_t id) const;
   /// Deletes what interrupted restores have left in the way. Fails with `disk_full` if `bytes` still do not fit.
   [[nodiscard]] status make_room(const transfer& upload, std::size_t bytes) const;
-  [[nodiscard]] status seal(std::uint64_t id, transfer& upload, const snapshot_edit& edit) const;
+  [[nodiscard]] status seal(std::uint64_t id, transfer& upload, const snapshot_edit& edit,
+                            const snapshot_division& divide) const;
   [[nodiscard]] std::variant<wire::SnapshotHead, failure> saved_head(std::uint64_t id) const;
 
   std::filesystem::path path_;

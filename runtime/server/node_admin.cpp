@@ -27,7 +27,8 @@ std::vector<std::string> log_areas() {
 }  // namespace
 
 node_admin::node_admin(parts given, std::shared_ptr<const backup_format> other_format)
-    : parts_(given), backups_(given.host, given.storage, given.spec.limits.disk_reserve, given.calendar_ms),
+    : parts_(given), backups_(given.host, given.storage, given.spec.limits.disk_reserve, given.calendar_ms,
+                              given.shard_machines),
       cuts_({given.storage, given.spec.machine, [this] { return parts_.host.shard_view(); },
              std::bind_front(&node_admin::submit, this), given.calendar_ms}),
       other_format_(std::move(other_format)) {}

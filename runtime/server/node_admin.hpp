@@ -30,6 +30,7 @@ public:
     const cluster_spec& spec;
     node_logger& log;
     std::function<std::uint64_t()> calendar_ms = wall_clock_ms;  ///< dates backups and restores
+    node_shard_backups::machine_list shard_machines = {};
   };
 
   /// `other_format` serves `etcd_backup`, and may be null.

@@ -9,10 +9,12 @@
 #include "runtime/members/revision_floor.hpp"
 #include "runtime/recovery/backup.hpp"
 #include "runtime/recovery/disk_shard_stores.hpp"
+#include "runtime/replica/shard_division.hpp"
 #include "runtime/replicated/actor_features.hpp"
 #include "runtime/server/restored_effects.hpp"
 #include "runtime/shards/map_identity.hpp"
 #include "runtime/shards/map_restore.hpp"
+#include "runtime/shards/shard_ancestry.hpp"
 #include "runtime/shards/shard_health.hpp"
 
 #include <algorithm>
@@ -61,6 +63,13 @@ status check_snapshot_belongs(const wire::SnapshotHead& head, const keyspace_ent
                  "the snapshot is of another keyspace, named " + quoted(head.keyspace()) +
                      "; restore it under a new name, or confirm with into=ID, the id in GET /keyspaces/" +
                      settings.name()};
+}
+
+failure other_shard(const wire::SnapshotHead& head, const shard_restore_request& request) {
+  return {errc::invalid_command, "the upload has shard " + std::to_string(head.shard()) + " of " +
+                                     std::to_string(head.shards()) + ", which cannot fill shard " +
+                                     std::to_string(request.shard) + " of " + std::to_string(request.shards) +
+                                     "; shard i of n has the keys of shards 2i and 2i + 1 of 2n"};
 }
 
 /// Fails if the shard cannot be restored now. Otherwise adds what the executor needs to see that nothing has changed.
@@ -185,20 +194,54 @@ status node_shard_backups::upload_empty_shard(const shard_restore_request& reque
   return uploads_.write(request.upload, 0, file);
 }
 
+std::variant<store_batch, failure> node_shard_backups::divide(const shard_restore_request& request,
+                                                              wire::SnapshotHead& head,
+                                                              const store_view& rows) const {
+  if (request.shards == 0 || request.shards == head.shards())
+    return store_batch{};
+  ENSURE(request.shard < request.shards, "a restore names a shard beyond its count");
+  if (!descends_from(request.shards, head.shards()) ||
+      ancestor_shard(request.shard, request.shards, head.shards()) != head.shard())
+    return other_shard(head, request);
+  const auto view = host_.shard_view();
+  if (auto wrong = check_holder(view.get()))
+    return std::move(*wrong);
+  if (view->record->level() < shard_split_level)
+    return failure{errc::not_spoken, level_required("A restore with more shards", shard_split_level)};
+  // The machine must not read rows of a later release or of unknown actors.
+  if (auto wrong = check_snapshot_runs(head, *find_disk(*view->record, storage_.disk->disk()), *view->record))
+    return std::move(*wrong);
+  const auto machine = machines_.find(head.founding().machine());
+  if (machine == machines_.end())
+    return failure{errc::not_spoken,
+                   "this node lacks the state machine " + quoted(head.founding().machine())};
+  auto changes =
+      divide_shard(machine->second, rows, head.shards(), {request.keyspace, request.shard, request.shards});
+  head.set_split_from(head.shards());
+  head.set_shard(request.shard);
+  head.set_shards(request.shards);
+  return changes;
+}
+
 std::variant<shards::Command, failure> node_shard_backups::prepare(const shard_restore_request& request) {
   if (auto failed = request.empty_shard ? upload_empty_shard(request) : std::nullopt)
     return std::move(*failed);
   const auto id = request.upload;
   const auto replicas = request.replicas;
-  auto finished = uploads_.finish(id, restored_effects(request.keyspace, request.paused));
+  auto finished = uploads_.finish(id, restored_effects(request.keyspace, request.paused),
+                                  std::bind_front(&node_shard_backups::divide, this, std::cref(request)));
   if (auto* failed = std::get_if<failure>(&finished))
     return std::move(*failed);
   const auto& head = std::get<wire::SnapshotHead>(finished);
+  // An earlier request may have finished the upload.
+  if (request.shards != 0 && (head.shards() != request.shards || head.shard() != request.shard))
+    return other_shard(head, request);
   shards::Command command;
   auto& restore = *command.mutable_restore();
   auto& settings = *restore.mutable_keyspace();
   settings.set_name(request.keyspace);
   settings.set_shards(head.shards());
+  settings.set_split_from(head.split_from());
   settings.set_replicas(replicas != 0 ? replicas : static_cast<std::uint32_t>(head.epoch().members_size()));
   if (settings.replicas() == 0)
     settings.set_replicas(1);
@@ -217,6 +260,8 @@ std::variant<shards::Command, failure> node_shard_backups::prepare(const shard_r
     uploads_.remove(id);
     return wrong.value_or(failure{});
   }
+  if (request.dry_run)
+    uploads_.remove(id);
   restore.set_shard(head.shard());
   restore.set_node(self->id());
   restore.set_upload(id);

@@ -7,16 +7,19 @@
 #include "runtime/node/shell/node_host.hpp"
 #include "runtime/recovery/node_storage.hpp"
 #include "runtime/recovery/shard_uploads.hpp"
+#include "runtime/shards/shard_settings.hpp"
 
 namespace quorate {
 
 class node_shard_backups final : public shard_backups {
 public:
+  using machine_list = decltype(shard_settings::machines);
+
   /// Both must outlive the object.
   node_shard_backups(const node_host& host, const node_storage& storage, std::uint64_t disk_reserve = 0,
-                     std::function<std::uint64_t()> calendar_ms = wall_clock_ms)
+                     std::function<std::uint64_t()> calendar_ms = wall_clock_ms, machine_list machines = {})
       : host_(host), storage_(storage), uploads_(storage.disk->shards_path(), disk_reserve),
-        calendar_ms_(std::move(calendar_ms)) {}
+        calendar_ms_(std::move(calendar_ms)), machines_(std::move(machines)) {}
 
   [[nodiscard]] std::variant<std::function<bool(std::string&)>, failure>
   snapshot(const shards::Shard& row, wire::SnapshotHead& head) const override;
@@ -36,11 +39,15 @@ private:
   [[nodiscard]] status check_holder(const shard_view* view) const;
   /// Writes the upload that makes a shard empty.
   [[nodiscard]] status upload_empty_shard(const shard_restore_request& request);
+  /// A snapshot_division. It leaves a snapshot alone that already has the requested number of shards.
+  [[nodiscard]] std::variant<store_batch, failure>
+  divide(const shard_restore_request& request, wire::SnapshotHead& head, const store_view& rows) const;
 
   const node_host& host_;
   const node_storage& storage_;
   shard_uploads uploads_;
   std::function<std::uint64_t()> calendar_ms_;
+  machine_list machines_;
 };
 
 }  // namespace quorate

@@ -426,13 +426,15 @@ void running_node::assembly::start_roles(const http_options& http) {
 
   auto replies = h.replies;
   auto planning = planner_setup_of(h.node);
+  auto shard_machines = h.node.shards.machines;
   host_ = std::make_unique<node_host>(*system_, std::move(h));
   data_ = std::make_unique<node_data>(node_data::parts{*host_, *state, *history_, std::move(replies),
                                                        access_->control(), boot_.self.id, boot_.spec.machine,
                                                        setup_.machine(), std::move(planning)});
   access_->renew_tokens(boot_.self.name, std::bind_front(&node_data::submit, data_.get()));
   admin_ = std::make_unique<node_admin>(node_admin::parts{*host_, boot_.storage, *history_, boot_.spec, log_,
-                                                          access_->control()->setup().clock.now_ms},
+                                                          access_->control()->setup().clock.now_ms,
+                                                          std::move(shard_machines)},
                                         modules_.other_format);
 }
 

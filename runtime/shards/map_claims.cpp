@@ -27,6 +27,7 @@ shards::Keyspace claimed_settings(const shards::Shard& row) {
   shards::Keyspace settings;
   settings.set_name(row.keyspace());
   settings.set_shards(row.shards());
+  settings.set_split_from(row.split_from());
   settings.set_replicas(static_cast<std::uint32_t>(row.target_size()));
   settings.set_machine(row.machine());
   settings.set_protocol(row.protocol());

@@ -83,6 +83,7 @@ shards::Shard map_editor::new_row(const shards::Keyspace& keyspace, std::uint32_
   row.set_keyspace(keyspace.name());
   row.set_shard(shard);
   row.set_shards(keyspace.shards());
+  row.set_split_from(keyspace.split_from());
   row.set_machine(keyspace.machine());
   row.set_group(next_group());
   row.set_plan(version_);

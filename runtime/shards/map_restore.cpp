@@ -112,6 +112,8 @@ status restore_shard(map_editor& editor, const shards::Command::Restore& command
   const auto before = editor.map().find(backup.name())->shards[command.shard()];
   auto row =
       editor.new_row(editor.map().find(backup.name())->settings, command.shard(), std::get<0>(members));
+  if (backup.split_from() != 0)
+    row.set_split_from(backup.split_from());
   auto& first = *row.mutable_first();
   first.set_number(command.epoch());
   first.set_start(command.start());

@@ -197,6 +197,18 @@ public:
   void set_shard(std::string_view keyspace, std::uint32_t shard) override {
     record("set_shard", keyspace, shard);
   }
+  [[nodiscard]] status check_split(const store_view&) const override {
+    record("check_split");
+    return {};
+  }
+  void inherit(machine_state&, std::uint32_t earlier_shards) const override {
+    record("inherit", earlier_shards);
+  }
+  [[nodiscard]] bool needs_pruning(const store_view&) const override {
+    record("needs_pruning");
+    return {};
+  }
+  void prune(machine_state&) const override { record("prune"); }
 
 private:
   template <class... Arguments>
@@ -255,6 +267,10 @@ std::vector<std::string> call_all_hooks(machine_wrapper& machine, std::string_vi
       [&] { return machine.uses_features(command); },
       [&] { machine.run_in_shard(12); },
       [&] { machine.set_shard("k", 11); },
+      [&] { return machine.check_split(state); },
+      [&] { machine.inherit(state, 3); },
+      [&] { return machine.needs_pruning(state); },
+      [&] { machine.prune(state); },
   };
   std::vector<std::string> recorded;
   for (const auto& call : calls) {

@@ -160,6 +160,26 @@ TEST_CASE("a restore replaces only a shard without a majority, which serves once
   CHECK(m.run(command) == errc::keyspace_exists);
 }
 
+TEST_CASE("a keyspace that was restored with more shards marks each of them as split") {
+  stored_map m{3};
+  shards::Command command;
+  auto& restore = *command.mutable_restore();
+  *restore.mutable_keyspace() = creation("users", {{1}, {1}}).create().keyspace();
+  restore.mutable_keyspace()->set_split_from(1);
+  restore.set_node(2);
+  restore.set_upload(7);
+  restore.set_start(40);
+  REQUIRE(m.run(command) == errc::ok);
+  CHECK(m.map->find("users")->settings.split_from() == 1);
+  CHECK(m.row("users")->split_from() == 1);
+  // The snapshot of an empty shard knows of no split.
+  restore.mutable_keyspace()->clear_split_from();
+  restore.set_shard(1);
+  restore.set_upload(8);
+  REQUIRE(m.run(command) == errc::ok);
+  CHECK(m.row("users", 1)->split_from() == 1);
+}
+
 TEST_CASE("a shard map with a missing or damaged row does not load") {
   for (const auto erase : {true, false}) {
     stored_map m{3};

@@ -83,7 +83,26 @@ std::optional<http_answer> read_upload_id(const page_request& asked, const edge_
 }
 
 /// Returns the response if a parameter is wrong.
+std::optional<http_answer> read_restored_shard(const page_request& asked, shard_restore_request& out) {
+  std::uint64_t shards = 0;
+  std::uint64_t shard = 0;
+  if (const auto fault = asked.query.read("shards", 1, limits::shards_max, shards))
+    return bad_parameter(*fault);
+  if ((shards != 0) != (asked.query.find("shard") != nullptr))
+    return bad_parameter(R"(The parameters "shard" and "shards" must be given together.)");
+  if (const auto fault = shards != 0 ? asked.query.read("shard", 0, shards - 1, shard) : std::nullopt)
+    return bad_parameter(*fault);
+  out.shards = static_cast<std::uint32_t>(shards);
+  out.shard = static_cast<std::uint32_t>(shard);
+  return std::nullopt;
+}
+
+/// Returns the response if a parameter is wrong.
 std::optional<http_answer> read_restore_options(const page_request& asked, shard_restore_request& out) {
+  if (auto wrong = read_restored_shard(asked, out))
+    return wrong;
+  if (const auto fault = asked.query.read_flag("dry_run", out.dry_run))
+    return bad_parameter(*fault);
   std::uint64_t number = 0;
   if (const auto fault = asked.query.read("replicas", 1, limits::members_max, number))
     return bad_parameter(*fault);
@@ -183,13 +202,15 @@ page_result post_shard_restore(const page_request& asked, const edge_backend& no
     if (const auto* failed = std::get_if<failure>(&prepared))
       return error_answer(failed->code, failed->message);
     const auto& command = std::get<shards::Command>(prepared);
+    const auto success = [shard = command.restore().shard()](std::string_view) {
+      return http_answer{.body = R"({"status":"success","shard":)" + std::to_string(shard) + "}"};
+    };
+    if (wanted.dry_run)
+      return success({});
     client_request request;
     request.body = payload{command.SerializeAsString()};
     request.about_keyspaces = true;
-    return own_request{std::move(request), [shard = command.restore().shard()](std::string_view) {
-                         return http_answer{.body = R"({"status":"success","shard":)" +
-                                                    std::to_string(shard) + "}"};
-                       }};
+    return own_request{std::move(request), success};
   }};
 }
 

@@ -53,8 +53,8 @@ constexpr std::array<std::string_view, 3> drop_parameters{"force", "timeout_ms",
 constexpr std::array<std::string_view, 4> shard_snapshot_parameters{"shard", "consistency", "timeout_ms",
                                                                     "wait"};
 constexpr std::array<std::string_view, 2> upload_parameters{"upload", "offset"};
-constexpr std::array<std::string_view, 7> restore_parameters{"paused", "upload",     "replicas", "into",
-                                                             "empty",  "timeout_ms", "wait"};
+constexpr std::array<std::string_view, 10> restore_parameters{
+    "paused", "upload", "replicas", "into", "empty", "shard", "shards", "dry_run", "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 7> effect_list_parameters{"actor",       "key",        "from", "limit",
                                                                  "consistency", "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 6> consumer_list_parameters{"actor",       "from",       "limit",

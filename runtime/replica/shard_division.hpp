@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Makes a copy of a shard's state into the state of one of its descendants.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "actors/state_machine.hpp"
+
+#include <variant>
+
+namespace quorate {
+
+struct shard_descendant {
+  std::string keyspace;
+  std::uint32_t shard = 0;
+  std::uint32_t shards = 0;
+};
+
+/// Returns the changes to `ancestor`, the whole store of one of `earlier_shards` shards, or why the machine refuses.
+/// \pre the descendant has more shards, and they descend from `earlier_shards`
+[[nodiscard]] std::variant<store_batch, failure> divide_shard(const machine_factory& make_machine,
+                                                              const store_view& ancestor,
+                                                              std::uint32_t earlier_shards,
+                                                              const shard_descendant& descendant);
+
+}  // namespace quorate

@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Has a shard erase the rows that a split has given to other shards.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "actors/state_machine.hpp"
+
+#include <memory>
+
+namespace quorate {
+
+/// Returns a machine that has one more clock. It is `unfinished` while `inner` needs pruning, so the
+/// timekeeper keeps ordering its command, which calls shard_aware::prune. All else is passed on to `inner`.
+[[nodiscard]] std::unique_ptr<state_machine> make_pruning_machine(std::unique_ptr<state_machine> inner);
+
+}  // namespace quorate

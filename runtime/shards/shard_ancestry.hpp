@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// How the shards of a keyspace descend from those that it had before a split.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "actors/ensure.hpp"
+
+#include <bit>
+#include <cstdint>
+
+namespace quorate {
+
+/// The feature level from which a keyspace can get more shards.
+inline constexpr std::uint32_t shard_split_level = 8;
+
+/// Whether `shards` is `earlier` times 1, 2, 4, ... All keys of a shard then come from one earlier shard.
+[[nodiscard]] constexpr bool descends_from(std::uint64_t shards, std::uint64_t earlier) {
+  return earlier != 0 && shards % earlier == 0 && std::has_single_bit(shards / earlier);
+}
+
+/// The one of `earlier` shards that had the keys of this shard. \pre descends_from(shards, earlier)
+[[nodiscard]] inline std::uint32_t ancestor_shard(std::uint32_t shard, std::uint32_t shards,
+                                                  std::uint32_t earlier) {
+  ENSURE(shard < shards && descends_from(shards, earlier), "a shard has no ancestor among so many shards");
+  return shard / (shards / earlier);
+}
+
+}  // namespace quorate
