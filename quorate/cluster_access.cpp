@@ -163,7 +163,7 @@ caf::actor cluster_access::find_or_spawn_pool(const std::string& name, std::set<
 }
 
 caf::expected<std::string> cluster_access::exchange(payload body, bool is_query, const std::string& keyspace,
-                                                    std::optional<std::uint32_t> shard) {
+                                                    std::optional<std::uint32_t> shard, std::size_t shards) {
   check_may_block();
   const auto promised = std::make_shared<std::promise<backend::response>>();
   auto pending = promised->get_future();
@@ -174,7 +174,7 @@ caf::expected<std::string> cluster_access::exchange(payload body, bool is_query,
         [promised](const backend::response& response) { promised->set_value(response); },
         {},
         true,
-        actor_shard(keyspace, shard)}});
+        actor_shard(keyspace, shard, shards)}});
   if (drive_ &&
       !drive_([&] { return pending.wait_for(std::chrono::seconds{0}) == std::future_status::ready; }))
     return caf::error{caf::sec::request_timeout};

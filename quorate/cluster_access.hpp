@@ -426,9 +426,10 @@ private:
   caf::expected<void> erase_cursors(const std::string& keyspace, const std::string& actor,
                                     const std::string& consumer);
   /// Sends a request with the backend and waits for the body of its response. `shard` is ignored in group 0, and every
-  /// shard is asked without one.
+  /// shard is asked without one. `shards` is the count that it refers to.
   [[nodiscard]] caf::expected<std::string> exchange(payload body, bool is_query, const std::string& keyspace,
-                                                    std::optional<std::uint32_t> shard);
+                                                    std::optional<std::uint32_t> shard,
+                                                    std::size_t shards = 0);
 
   template <class Handle>
   // NOLINTNEXTLINE(performance-unnecessary-value-param): it is moved, which the check misses in a template

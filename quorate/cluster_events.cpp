@@ -4,6 +4,7 @@
 #include "runtime/effects/effect_rows.hpp"
 #include "runtime/effects/workflow_requests.hpp"
 #include "runtime/handle/event_reader.hpp"
+#include "runtime/shards/shard_count.hpp"
 #include "runtime/shards/shard_scope.hpp"
 
 #include <caf/event_based_actor.hpp>
@@ -107,6 +108,15 @@ void respond_with_event(caf::event_based_actor* self, event_reader_setup setup,
                    });
 }
 
+/// Calls `attempt` once more if it has used an outdated number of shards, which the refusal has corrected.
+template <class Attempt>
+auto with_current_shards(Attempt attempt) {
+  auto result = attempt();
+  if (!result && shard_count_in(errc::precondition_failed, error_message(result.error())) != 0)
+    return attempt();
+  return result;
+}
+
 template <class Value>
 bool is_ready(const std::future<Value>& result) {
   return result.wait_for(std::chrono::seconds{0}) == std::future_status::ready;
@@ -192,7 +202,7 @@ cluster_access::reachable_streams(const std::string& keyspace, const std::string
                            done,
                            {},
                            true,
-                           actor_shard(keyspace, shard)}});
+                           actor_shard(keyspace, shard, *shards)}});
   }
   if (drive_ && !drive_([&] { return is_ready(decided); }))
     return caf::error{caf::sec::request_timeout};
@@ -212,8 +222,10 @@ caf::expected<std::vector<std::uint64_t>> cluster_access::start_of_consumer(cons
   // Releasing a lease that it does not hold changes nothing, but has the same checks as taking one.
   auto request = consumer_request(setup.actor, setup.consumer, setup.types);
   request.mutable_consume()->set_release(true);
+  if (!keyspace.empty())
+    request.mutable_consume()->set_shards(static_cast<std::uint32_t>(ends->size()));
   const auto allowed = exchange(encode_effects_request(request), false, keyspace,
-                                static_cast<std::uint32_t>(reachable - ends->begin()));
+                                static_cast<std::uint32_t>(reachable - ends->begin()), ends->size());
   if (!allowed)
     return error_cause(allowed.error()) == "forbidden" ? detail::to_error(worker_forbidden(setup.actor))
                                                        : allowed.error();
@@ -242,12 +254,13 @@ caf::expected<subscription> cluster_access::read_events(const std::string& keysp
   setup.receiver = std::move(receiver);
   if (const auto wrong = consumer ? configure_worker(setup, *consumer, options) : status{})
     return detail::to_error(*wrong);
-  const auto starts =
-      consumer ? start_of_consumer(keyspace, setup, options) : start_of_subscriber(keyspace, actor);
+  const auto starts = with_current_shards([&] {
+    return consumer ? start_of_consumer(keyspace, setup, options) : start_of_subscriber(keyspace, actor);
+  });
   if (!starts)
     return starts.error();
   for (std::uint32_t shard = 0; const auto after : *starts)
-    setup.groups.push_back({actor_shard(keyspace, shard++), after});
+    setup.groups.push_back({actor_shard(keyspace, shard++, starts->size()), after});
   return start_reader(std::move(setup));
 }
 
@@ -259,13 +272,17 @@ caf::expected<subscription> cluster_access::follow_entity(const std::string& key
     return detail::to_error({errc::invalid_command, "the receiver of the events is a null handle"});
   if (actor.empty() || actor.find('/') != std::string::npos)
     return detail::to_error({errc::invalid_command, "the actor's name is empty or contains a slash"});
-  const auto shards = count_shards(keyspace);
-  if (!shards)
-    return shards.error();
   const auto entity = actor + '/' + key;
-  const auto shard = shard_of(routing_key(entity), *shards);
+  shard_selector own;
   const auto last_event = [&](const std::string& of) {
-    return exchange(to_service(actor_service, std::string{last_event_query} + of), true, keyspace, shard);
+    return with_current_shards([&]() -> caf::expected<std::string> {
+      const auto shards = count_shards(keyspace);
+      if (!shards)
+        return shards.error();
+      own = actor_shard(keyspace, shard_of(entity, *shards), *shards);
+      return exchange(to_service(actor_service, std::string{last_event_query} + of), true, keyspace,
+                      own.shard, *shards);
+    });
   };
   // With the key, the query checks the permission; the stream would only be silent. Nodes before 0.5 take no key.
   auto end = last_event(entity);
@@ -282,7 +299,7 @@ caf::expected<subscription> cluster_access::follow_entity(const std::string& key
   setup.starts_anywhere = options.from.has_value();
   setup.starts_at_oldest = options.from == std::uint64_t{0};
   const auto after = options.from ? std::max<std::uint64_t>(*options.from, 1) - 1 : head.event_last();
-  setup.groups.push_back({actor_shard(keyspace, shard), after});
+  setup.groups.push_back({own, after});
   return start_reader(std::move(setup));
 }
 
@@ -306,8 +323,11 @@ caf::expected<void> cluster_access::erase_cursors(const std::string& keyspace, c
     return groups.error();
   auto request = consumer_request(actor, consumer);
   request.mutable_consume()->set_remove(true);
+  if (!keyspace.empty())
+    request.mutable_consume()->set_shards(static_cast<std::uint32_t>(groups->size()));
   for (std::uint32_t shard = 0; shard < groups->size(); ++shard)
-    if (const auto done = exchange(encode_effects_request(request), false, keyspace, shard); !done)
+    if (const auto done = exchange(encode_effects_request(request), false, keyspace, shard, groups->size());
+        !done)
       return done.error();
   return {};
 }

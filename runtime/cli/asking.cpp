@@ -32,6 +32,8 @@ std::string sentence_of(const reply& r) {
            (mentions("omit shard=") ? "omit --shard)"
             : mentions("key=KEY")   ? "--key=KEY or --shard=N)"
                                     : "--shard=N)");
+  if (r.status == 412 && body.contains("shards"))
+    return message + " (on the command line: --shard=N --shards=" + text_of(body, "shards") + ")";
   if (text_of(body, "error") == "no_such_keyspace" && mentions("Create it with PUT"))
     return message.substr(0, message.find("Create it with PUT")) +
            "Create it with quorate keyspace create, or see quorate keyspace list.";
@@ -44,13 +46,17 @@ refused::refused(const reply& r)
     : runtime_error(sentence_of(r)), code(r.status == 404   ? not_found
                                           : r.status == 504 ? unknown
                                                             : failed),
-      error(error_code_of(r)) {}
+      error(error_code_of(r)) {
+  if (const auto body = json::parse(r.body, nullptr, false); r.status == 412 && body.is_object())
+    shards = text_of(body, "shards");
+}
 
 std::string common::scoped(const std::string& target) const {
   if (keyspace.empty())
     return target;
   const auto* separator = target.find('?') == std::string::npos ? "?" : "&";
-  return keyspace_path(keyspace) + target + (shard.empty() ? "" : separator + ("shard=" + shard));
+  const auto count = shards.empty() ? "" : "&shards=" + shards;
+  return keyspace_path(keyspace) + target + (shard.empty() ? "" : separator + ("shard=" + shard + count));
 }
 
 refused refusal(unsigned status, const std::string& message) {

@@ -21,6 +21,7 @@ struct common {
   credentials who = {};
   std::string keyspace = {};  ///< that data requests go to; empty: none
   std::string shard = {};     ///< its number; empty: chosen by the key
+  std::string shards = {};    ///< the count that `shard` refers to; empty: not stated
 
   /// Returns the target of a data request, such as "/kv?limit=1", within `keyspace` and `shard`.
   [[nodiscard]] std::string scoped(const std::string& target) const;
@@ -31,8 +32,9 @@ struct common {
 class refused : public std::runtime_error {
 public:
   explicit refused(const reply& r);
-  int code;           ///< an exit_code
-  std::string error;  ///< the response's error code, if it has one
+  int code;            ///< an exit_code
+  std::string error;   ///< the response's error code, if it has one
+  std::string shards;  ///< the keyspace's number of shards, if the request should have named that
 };
 
 /// Returns the error that a node would give with this HTTP status.

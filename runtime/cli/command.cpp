@@ -179,21 +179,25 @@ common invocation::settings() const {
   if (chosen != nullptr && chosen->is_data_command) {
     out.keyspace = text("--keyspace");
     out.shard = text("--shard");
+    out.shards = text("--shards");
   }
   return out;
 }
 
 void invocation::check_keyspace_options() const {
-  const auto has_own_option =
-      std::ranges::any_of(chosen->accepts, [](const parameter& p) { return p.name == "--keyspace"; });
-  for (const std::string name : {"--keyspace", "--shard"})
-    if (has(name) && !chosen->is_data_command && !(has_own_option && name == "--keyspace"))
+  const auto is_own = [&](const std::string& name) {
+    return std::ranges::any_of(chosen->accepts, [&](const parameter& p) { return p.name == name; });
+  };
+  for (const std::string name : {"--keyspace", "--shard", "--shards"})
+    if (has(name) && !chosen->is_data_command && !is_own(name))
       throw std::invalid_argument{misplaced_option_text(name, full_name(*root, *chosen)) + " (see --help)"};
   // An unset shell variable must not select the data outside keyspaces.
   if (has("--keyspace") && text("--keyspace").empty())
     throw std::invalid_argument{"--keyspace must not be empty"};
   if (has("--shard") && !has("--keyspace"))
     throw std::invalid_argument{"--shard needs --keyspace"};
+  if (has("--shards") && chosen->is_data_command && !has("--shard"))
+    throw std::invalid_argument{"--shards needs --shard"};
 }
 
 reply invocation::send(const request& what) const {

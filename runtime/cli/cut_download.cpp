@@ -110,9 +110,10 @@ struct cut_transfer {
 /// Returns the next bytes of the part's snapshot, and advances `cursor`, which is empty at the beginning and at the end.
 std::string read_cut_page(endpoints& cluster, const cut_part& part, std::string& cursor,
                           int cancel_descriptor) {
-  const auto query = part.keyspace.empty()
-                         ? ""
-                         : parameters({{"keyspace", part.keyspace}, {"shard", std::to_string(part.shard)}});
+  const auto query = part.keyspace.empty() ? ""
+                                           : parameters({{"keyspace", part.keyspace},
+                                                         {"shard", std::to_string(part.shard)},
+                                                         {"shards", std::to_string(part.shards)}});
   for (std::size_t attempts = 1;; ++attempts) {
     std::string why;
     try {

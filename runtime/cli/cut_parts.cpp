@@ -23,7 +23,7 @@ std::vector<cut_part> parts_of_cut(const backups::cut_description& cut) {
   for (const auto& keyspace : cut.keyspaces)
     for (std::uint32_t shard = 0; shard < keyspace.shards.size(); ++shard)
       if (keyspace.shards[shard].missing.empty())
-        parts.push_back({cut.id, keyspace.shards[shard], keyspace.name, shard});
+        parts.push_back({cut.id, keyspace.shards[shard], keyspace.name, shard, keyspace.shards.size()});
   return parts;
 }
 

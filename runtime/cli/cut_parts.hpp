@@ -14,6 +14,7 @@ struct cut_part {
   backups::cut_description::position position;
   std::string keyspace = {};  ///< empty for group 0
   std::uint32_t shard = 0;
+  std::size_t shards = 0;  ///< of the keyspace
 
   /// Within a backup of the whole cluster.
   [[nodiscard]] std::string path() const;

@@ -48,10 +48,12 @@ table effect_table(std::span<const effect_column> columns, const std::vector<nlo
   return rows;
 }
 
-/// Returns the settings for the group that one of `groups_in` describes.
-common settings_for_group(common settings, const nlohmann::json& group) {
-  if (group.contains("shard"))
+/// Returns the settings for the group that one of the `count` results of `groups_in` describes.
+common settings_for_group(common settings, const nlohmann::json& group, std::size_t count) {
+  if (group.contains("shard") && settings.shard.empty()) {
     settings.shard = group["shard"].dump();
+    settings.shards = std::to_string(count);
+  }
   return settings;
 }
 
@@ -100,8 +102,9 @@ int list_effects_in(const invocation& args, const std::string& list, std::span<c
   const auto target = with_filters(args, "/actors/" + list);
   std::vector<nlohmann::json> entries;
   // The first request asks all shards at once, so it takes little of each.
-  for (auto page : groups_in(ask(to, {"GET", settings.scoped(with_parameter(target, "limit", "1"))}).body)) {
-    const auto group = settings_for_group(settings, page);
+  const auto groups = groups_in(ask(to, {"GET", settings.scoped(with_parameter(target, "limit", "1"))}).body);
+  for (auto page : groups) {
+    const auto group = settings_for_group(settings, page, groups.size());
     while (entries.size() <= limit) {
       for (auto entry : list_of(page, list)) {
         if (page.contains("shard"))
@@ -201,9 +204,10 @@ std::uint64_t repair_groups(const invocation& args, const std::string& method, c
   const auto settings = args.settings();
   auto to = settings.cluster();
   std::uint64_t count = 0;
-  for (const auto& group : groups_in(ask(to, {"GET", settings.scoped("/actors/backlog")}).body))
+  const auto groups = groups_in(ask(to, {"GET", settings.scoped("/actors/backlog")}).body);
+  for (const auto& group : groups)
     if (needed.empty() || group.value(needed, std::uint64_t{0}) > 0)
-      count += repair_group(to, settings_for_group(settings, group), method, target);
+      count += repair_group(to, settings_for_group(settings, group, groups.size()), method, target);
   return count;
 }
 

@@ -65,6 +65,18 @@ std::string summary_of(const http_client::response& r) {
   return r.body.substr(begin + field.size(), r.body.size() - begin - field.size() - 2);
 }
 
+/// A node before version 0.5 refuses the count that follows a shard's number. It has no split keyspaces, so this
+/// removes the count from `target`. Returns whether it did.
+bool omit_refused_shard_count(const http_client::response& got, std::string& target) {
+  const auto at = target.find("&shards=");
+  if (got.status != 400 || at == std::string::npos ||
+      target.compare(target.find_last_of("?&", at - 1) + 1, 6, "shard=") != 0 ||
+      got.body.find(R"(\"shards\" is not supported)") == std::string::npos)
+    return false;
+  target.erase(at, target.find('&', at + 1) - at);
+  return true;
+}
+
 }  // namespace
 
 std::string percent_encoded(const std::string& text) {
@@ -162,14 +174,18 @@ http_client::result endpoints::attempt(const request& what, http_client::limits 
   auto& node = nodes_[current_];
   within.connect = nodes_.size() == 1 ? timeout_ : for_one();
   within.cancel_descriptor = cancel_descriptor_;
+  auto target = what.target;
   for (;;) {
     const auto secure = uses_tls(node, who_);
     if (!open_)
       open_ = std::make_unique<http_client::connection>(node, secure ? tls_ : nullptr);
-    http_client::request out{what.method, what.target, what.body, what.fields};
+    http_client::request out{what.method, target, what.body, what.fields};
     if (!who_.authorization.empty() && (secure || !who_.optional_on_loopback))
       out.fields["Authorization"] = who_.authorization;
     auto result = open_->send(out, within, sink);
+    if (const auto* got = std::get_if<http_client::response>(&result);
+        got != nullptr && omit_refused_shard_count(*got, target))
+      continue;
     const auto* error = std::get_if<http_client::error>(&result);
     if (error != nullptr && error->cause == http_client::error::kind::cancelled)
       throw cancelled{};

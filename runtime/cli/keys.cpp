@@ -123,8 +123,15 @@ std::uint64_t delete_prefix(const common& c, const std::string& prefix) {
   std::uint64_t deleted = 0;
   // A prefix with a tag names its shard. Any other read fails before the first deletion if a shard is down.
   if (!c.keyspace.empty() && c.shard.empty()) {
-    const auto query = parameters({{"prefix", prefix}, {"limit", "1"}, {"keys_only", "true"}});
-    scope.shard = ask(to, {"GET", c.scoped("/kv" + query)}).field("x-quorate-shard");
+    const auto target = "/kv" + parameters({{"prefix", prefix}, {"limit", "1"}, {"keys_only", "true"}});
+    scope.shard = ask(to, {"GET", c.scoped(target)}).field("x-quorate-shard");
+    // A keyspace that was split reports its count when a shard is named without it. The shard is then looked up again,
+    // because the first one may have been from before the split.
+    auto probe = scope;
+    probe.shard = scope.shard.empty() ? "0" : scope.shard;
+    scope.shards = refused{to.ask({"GET", probe.scoped(target)})}.shards;
+    if (!scope.shards.empty())
+      scope.shard = ask(to, {"GET", c.scoped(target)}).field("x-quorate-shard");
   }
   if (c.keyspace.empty() || !scope.shard.empty()) {
     delete_prefix_in_group(scope, to, prefix, deleted);

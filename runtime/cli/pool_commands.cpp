@@ -79,6 +79,7 @@ int run_reset_fences(const invocation& args) {
     const auto backlog = parse_object(ask(to, {"GET", settings.scoped("/actors/backlog")}).body);
     for (const auto& group : list_of(backlog, "shards"))
       shards.push_back(group.at("shard").dump());
+    settings.shards = std::to_string(shards.size());
   }
   std::uint64_t count = 0;
   for (const auto& shard : shards) {

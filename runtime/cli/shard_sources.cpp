@@ -133,7 +133,9 @@ json shard_sources::download(const node_report& node, std::uint32_t shard, const
   auto from = endpoint_of(settings_, node);
   backup_file file{path};
   from.cancel_on(file.interrupt_descriptor());
-  const auto query = parameters({{"shard", std::to_string(shard)}, {"consistency", local_ ? "local" : ""}});
+  const auto query = parameters({{"shard", std::to_string(shard)},
+                                 {"shards", std::to_string(groups_.size())},
+                                 {"consistency", local_ ? "local" : ""}});
   auto summary = download_snapshot(from, keyspace_path(name) + "/snapshot" + query, file);
   // An older node does not say which group it has sent. But a group that it has replaced does not come back.
   const auto sent = summary.contains("group")

@@ -68,6 +68,8 @@ command all_commands() {
            .between(1, 600'000),
        text_value("--keyspace", "Use the keys, log or actors of this keyspace"),
        number_value("--shard", "Address this whole shard of the keyspace").between(0, 1'023),
+       number_value("--shards", "With --shard: the keyspace's number of shards, required if it was split")
+           .between(1, 1'024),
        flag("--json", "Print JSON, one document per line")}};
   add_under(root, "Key-value commands", {add_key_commands});
   add_under(root, "Actor and log commands",

@@ -136,8 +136,12 @@ keyspace_client client::keyspace(std::string name) {
 
 // --- keyspace_client -----------------------------------------------------------------------------
 
+keyspace_client keyspace_client::shard(std::uint32_t number, std::uint32_t shards) const {
+  return {*client_, {part_.keyspace, shard_selector::scope::shard, number, part_.machine, shards}};
+}
+
 keyspace_client keyspace_client::shard(std::uint32_t number) const {
-  return {*client_, {part_.keyspace, shard_selector::scope::shard, number, part_.machine}};
+  return shard(number, 0);
 }
 
 keyspace_client keyspace_client::every_shard() const {
@@ -145,7 +149,7 @@ keyspace_client keyspace_client::every_shard() const {
 }
 
 keyspace_client keyspace_client::for_machine(std::string machine) const {
-  return {*client_, {part_.keyspace, part_.part, part_.shard, std::move(machine)}};
+  return {*client_, {part_.keyspace, part_.part, part_.shard, std::move(machine), part_.shards}};
 }
 
 void keyspace_client::submit(std::string key, payload body, std::string idempotency,

@@ -118,10 +118,11 @@ void client_keyspaces::submit(token id, backend::request& request, time_point no
 void client_keyspaces::follow(token owner, const client_streams::wish& wanted, shard_selector shard,
                               time_point now) {
   if (shard.part != shard_selector::scope::shard) {
-    effects_.parts.push_back({owner,
-                              {},
-                              errc::cross_shard,
-                              payload{"each shard has its own stream of events; select one with shard(n)"}});
+    effects_.parts.push_back(
+        {owner,
+         {},
+         errc::cross_shard,
+         payload{"each shard has its own stream of events; select one with shard(n, count)"}});
     return;
   }
   feed_subscribe request{owner, wanted.from, keyspace_stream_credits, wanted.service, wanted.only_new};

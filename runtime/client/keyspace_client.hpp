@@ -35,6 +35,10 @@ public:
   keyspace_client(client& through, shard_selector part) : client_(&through), part_(std::move(part)) {}
 
   /// The same keyspace, with each request addressed to all of one shard instead of its key's routing key.
+  /// `shards` is the keyspace's number of shards, as `describe` reports it. Requests and streams fail with
+  /// precondition_failed if it has another, because `number` then means other keys; `describe` returns the new one afterwards.
+  [[nodiscard]] keyspace_client shard(std::uint32_t number, std::uint32_t shards) const;
+  /// The same without the number of shards, which only a keyspace that was never split accepts.
   [[nodiscard]] keyspace_client shard(std::uint32_t number) const;
   /// The same for queries of every shard, each at its own moment. `split_responses`
   /// (runtime/shards/shard_scope.hpp) takes the result apart.

@@ -136,12 +136,11 @@ std::uint64_t kv_transport::follow(const kvs::msg::Range& range, std::uint64_t f
     told({{}, {}, refusal->code, refusal->body});
     return 0;
   }
-  const auto& part = place_.part();
-  const auto shard = part.part == shard_selector::scope::shard
-                         ? part.shard
-                         : shard_of(routing_key_in(query_of_range(range)), keyspace.shards);
-  return place_.for_machine(keyspace.machine)
-      .shard(shard)
+  const auto shard =
+      place_.part().part == shard_selector::scope::shard
+          ? place_
+          : place_.shard(shard_of(routing_key_in(query_of_range(range)), keyspace.shards), keyspace.shards);
+  return shard.for_machine(keyspace.machine)
       .follow_key(keyspace.events_of(key_value_service), from, only, std::move(told));
 }
 

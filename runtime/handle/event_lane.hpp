@@ -42,6 +42,9 @@ struct event_lane {
   instant standby_until{};         ///< another worker has the lease
   instant alarm_at = instant::max();
   caf::disposable alarm;
+  bool is_divided = false;  ///< the keyspace has more shards now; the lane only waits for its open calls
+  /// A divided lane that had this one's keys. Until its calls have ended, they count as one stale call of this lane.
+  event_lane* predecessor = nullptr;
 };
 
 }  // namespace quorate

@@ -10,12 +10,16 @@
 #include "runtime/handle/worker_leases.hpp"
 #include "runtime/handle/worker_tracker.hpp"
 #include "runtime/machines/actor_machine.hpp"
+#include "runtime/shards/shard_count.hpp"
+#include "runtime/shards/shard_scope.hpp"
 
 #include <caf/actor_system.hpp>
 #include <caf/event_based_actor.hpp>
 
 #include <algorithm>
+#include <bit>
 #include <deque>
+#include <list>
 #include <map>
 
 namespace quorate {
@@ -36,6 +40,8 @@ public:
       end(*setup_.refusal);
     else if (setup_.keyspace_to_find)
       find_groups(0);
+    else if (lacks_shard_of_entity())
+      find_shard_of_entity();
     else
       open_lanes();
     return {[this](caf::tick_atom) {
@@ -102,23 +108,42 @@ private:
         if (response.code != errc::ok)
           return search_failed({response.code, std::string{response.body.view()}}, attempt);
         for (std::uint32_t shard = 0; shard < shards; ++shard)
-          setup_.groups.push_back(
-              {actor_shard(*setup_.keyspace_to_find, shard), setup_.start_at_newest ? UINT64_MAX : 0});
+          setup_.groups.push_back({actor_shard(*setup_.keyspace_to_find, shard, shards),
+                                   setup_.start_at_newest ? UINT64_MAX : 0});
         open_lanes();
       };
       // It fails unless the actor runs in this keyspace.
-      setup_.connection->submit({{true,
-                                  {},
-                                  to_service(actor_service, std::string{last_event_query} + setup_.actor),
-                                  in_actor(begin),
-                                  {},
-                                  true,
-                                  actor_shard(*setup_.keyspace_to_find, attempt % found.shards)}});
+      setup_.connection->submit(
+          {{true,
+            {},
+            to_service(actor_service, std::string{last_event_query} + setup_.actor),
+            in_actor(begin),
+            {},
+            true,
+            actor_shard(*setup_.keyspace_to_find, attempt % found.shards, found.shards)}});
     };
     if (setup_.keyspace_to_find->empty())
       ask({.shards = 1});
     else
       setup_.connection->describe(*setup_.keyspace_to_find, in_actor(ask));
+  }
+
+  [[nodiscard]] bool lacks_shard_of_entity() const {
+    return setup_.entity && setup_.entity->has_key() && !setup_.groups.empty() &&
+           !setup_.groups.front().shard.keyspace.empty() && setup_.groups.front().shard.shards == 0;
+  }
+
+  /// The shard that a command has reported may have been stored with its idempotency key before a split.
+  void find_shard_of_entity() {
+    const auto begin = [this](const keyspace_description& found) {
+      if (found.code != errc::ok)
+        return end({found.code, found.why});
+      auto& own = setup_.groups.front().shard;
+      own.shard = shard_of(setup_.actor + '/' + setup_.entity->key(), found.shards);
+      own.shards = found.shards;
+      open_lanes();
+    };
+    setup_.connection->describe(setup_.groups.front().shard.keyspace, in_actor(begin));
   }
 
   [[nodiscard]] static bool is_lasting(errc code) {
@@ -127,7 +152,8 @@ private:
   }
 
   void search_failed(const failure& why, std::uint32_t attempt) {
-    if (is_lasting(why.code) || why.code == errc::no_such_keyspace || why.code == errc::not_spoken)
+    if ((is_lasting(why.code) && shard_count_in(why.code, why.message) == 0) ||
+        why.code == errc::no_such_keyspace || why.code == errc::not_spoken)
       return end(why);
     search_alarm_ = run_delayed(failure_pause, [this, attempt] { find_groups(attempt + 1); });
   }
@@ -166,14 +192,15 @@ private:
     one.stream =
         setup_.connection->follow_key(one.shard, actor_service, one.window.done() + 1, only,
                                       in_actor([this, &one, round = ++one.round](const feed_part& part) {
-                                        if (round == one.round)
+                                        if (round == one.round && !one.is_divided)
                                           take(one, part);
                                       }));
   }
 
   void take(lane& one, const feed_part& part) {
     const auto may_recover =
-        is_consumer() && (part.code == errc::compacted || part.code == errc::no_such_keyspace);
+        is_consumer() && (part.code == errc::compacted || part.code == errc::no_such_keyspace ||
+                          shard_count_in(part.code, part.why.view()) != 0);
     if (part.code != errc::ok && !may_recover)
       return end({part.code, std::string{part.why.view()}});
     if (part.code != errc::ok) {
@@ -213,8 +240,13 @@ private:
   }
 
   void serve(lane& one) {
+    if (one.is_divided)
+      return serve_all();
     const auto now = clock().now();
-    auto again_at = is_consumer() ? check_deadlines(one, now) : instant::max();
+    auto again_at = is_consumer() ? check_deadlines(one.predecessor != nullptr ? *one.predecessor : one, now)
+                                  : instant::max();
+    if (one.predecessor != nullptr && one.predecessor->calls == 0)
+      inherit_progress(one);
     const auto is_stuck = again_at <= now;
     if (is_stuck)
       again_at = instant::max();
@@ -351,7 +383,10 @@ private:
     auto& consume = *request.mutable_consume();
     consume.set_holder(setup_.holder);
     consume.set_epoch(one.epoch);
-    consume.set_start_after(std::min(setup_.groups[one.shard.shard].after, start_after_max_));
+    const auto& first_group = setup_.groups[one.shard.shard * setup_.groups.size() / lanes_.size()];
+    consume.set_start_after(std::min(first_group.after, start_after_max_));
+    if (!one.shard.keyspace.empty())
+      consume.set_shards(static_cast<std::uint32_t>(lanes_.size()));
     consume.set_take_over(wanted == intent::take_over);
     consume.set_release(wanted == intent::release);
     one.window.report(consume);
@@ -371,6 +406,10 @@ private:
   }
 
   void claimed(lane& one, intent wanted, instant sent_at, const backend::response& response) {
+    if (one.is_divided)
+      return;
+    if (const auto shards = shard_count_in(response.code, response.body.view()); shards != 0)
+      return divide_lanes(shards);
     if (response.code == errc::forbidden)
       return end(worker_forbidden(setup_.actor));
     if (is_lasting(response.code))
@@ -382,9 +421,7 @@ private:
       return serve(one);
     }
     if (grant.shards() != lanes_.size())
-      return end({errc::no_such_keyspace, "the keyspace was created again with " +
-                                              std::to_string(grant.shards()) +
-                                              " shards; call consume again"});
+      return divide_lanes(grant.shards());
     if (const auto lacking = check_worker_level(setup_, grant))
       return end(*lacking);
     // A shard that is reached later must not skip the events that it publishes until then.
@@ -409,6 +446,51 @@ private:
     if (continues)
       one.window.confirm();
     leases_.record(one, grant, sent_at, clock().now());
+  }
+
+  // --- more shards -------------------------------------------------------------------------------
+
+  /// Replaces each lane by those of the shards that have its keys now.
+  void divide_lanes(std::uint32_t shards) {
+    const auto factor = shards / lanes_.size();
+    if (shards % lanes_.size() != 0 || !std::has_single_bit(factor))
+      return end({errc::no_such_keyspace, "the keyspace was created again with " + std::to_string(shards) +
+                                              " shards; call consume again"});
+    // Calls and callbacks refer to the old lanes, which a swap leaves in place.
+    auto& parents = divided_.emplace_back();
+    parents.swap(lanes_);
+    for (auto& parent : parents) {
+      parent.is_divided = true;
+      parent.alarm.dispose();
+      parent.rows.clear();
+      setup_.connection->unfollow(parent.stream);
+    }
+    for (std::uint32_t shard = 0; shard < shards; ++shard) {
+      auto& parent = parents[shard / factor];
+      auto& child = lanes_.emplace_back(setup_.concurrency, setup_.attempts_max);
+      child.shard = actor_shard(parent.shard.keyspace, shard, shards);
+      child.epoch = parent.epoch;
+      child.window.advance(parent.window.done());
+      child.predecessor = parent.predecessor != nullptr ? parent.predecessor : &parent;
+      child.calls = child.stale_calls = 1;
+      if (child.epoch != 0)
+        follow(child);
+    }
+    serve_all();
+  }
+
+  /// Continues after the predecessor's last call. Its progress counts only while the lease is the same.
+  void inherit_progress(lane& one) {
+    auto& earlier = *std::exchange(one.predecessor, nullptr);
+    ENSURE(one.calls == 1 && one.window.empty(), "a lane has begun before its predecessor has ended");
+    one.calls = one.stale_calls = 0;
+    if (one.epoch == 0 || one.epoch != earlier.epoch)
+      return;
+    effect_wire::Request::Consume progress;
+    progress.set_release(true);
+    earlier.window.report(progress);
+    one.window.reset(std::max(one.window.done(), earlier.window.done()), progress.jobs());
+    one.gives_way = earlier.gives_way;
   }
 
   // --- the end -----------------------------------------------------------------------------------
@@ -456,6 +538,7 @@ private:
 
   event_reader_setup setup_;
   std::deque<lane> lanes_;
+  std::list<std::deque<lane>> divided_;  ///< the lanes of each earlier number of shards
   worker_leases leases_{lanes_, setup_.holder};
   std::map<std::uint64_t, call> calls_;  ///< numbered in the order of sending
   std::uint64_t calls_sent_ = 0;
@@ -469,11 +552,12 @@ private:
 
 }  // namespace
 
-shard_selector actor_shard(const std::string& keyspace, std::optional<std::uint32_t> shard) {
+shard_selector actor_shard(const std::string& keyspace, std::optional<std::uint32_t> shard,
+                           std::size_t shards) {
   if (keyspace.empty())
     return {};
   return {keyspace, shard ? shard_selector::scope::shard : shard_selector::scope::every, shard.value_or(0),
-          std::string{actor_machine_name}};
+          std::string{actor_machine_name}, static_cast<std::uint32_t>(shards)};
 }
 
 effect_wire::Request consumer_request(const std::string& actor, const std::string& consumer,

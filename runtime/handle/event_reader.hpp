@@ -13,7 +13,7 @@ namespace quorate {
 
 struct event_reader_setup {
   struct group {
-    shard_selector shard;
+    shard_selector shard;  ///< without a count, a reader of an entity looks up the shard of its key instead
     std::uint64_t after = 0;  ///< a subscription or a new consumer begins with the next position
   };
 
@@ -42,8 +42,10 @@ struct event_reader_setup {
   bool starts_at_oldest = false;  ///< events that were erased before its first one are no gap
 };
 
-/// Selects a shard of a keyspace of actors, or else all of them; group 0 if the name is empty.
-[[nodiscard]] shard_selector actor_shard(const std::string& keyspace, std::optional<std::uint32_t> shard);
+/// Selects a shard of a keyspace of actors, or else all of them; group 0 if the name is empty. `shards` is the count
+/// that `shard` refers to.
+[[nodiscard]] shard_selector actor_shard(const std::string& keyspace, std::optional<std::uint32_t> shard,
+                                         std::size_t shards = 0);
 /// Returns a Consume that only names the consumer and its types.
 [[nodiscard]] effect_wire::Request consumer_request(const std::string& actor, const std::string& consumer,
                                                     const std::vector<std::string>& types = {});

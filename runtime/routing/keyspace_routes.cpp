@@ -37,6 +37,7 @@ keyspace_routes routes_of(const shard_map& map, const keyspace_entry& keyspace) 
   const auto& settings = keyspace.settings;
   keyspace_routes routes{settings.name(), settings.machine(), map.history(), map.version(),
                          settings.dropping()};
+  routes.split_from = settings.split_from();
   routes.shards.reserve(keyspace.shards.size());
   for (const auto& row : keyspace.shards)
     routes.shards.push_back(route_of(*row));

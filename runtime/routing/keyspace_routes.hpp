@@ -24,6 +24,7 @@ struct keyspace_routes {
   std::uint64_t version = 0;  ///< of the map
   bool dropping = false;
   std::vector<shard_route> shards = {};  ///< by shard number
+  std::uint32_t split_from = 0;          ///< see shards::Keyspace
   friend bool operator==(const keyspace_routes&, const keyspace_routes&) = default;
 };
 

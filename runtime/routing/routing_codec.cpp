@@ -200,7 +200,12 @@ std::string encode_routing(const shard_replies& message) {
   return write.take();
 }
 std::string encode_routing(const routes_reply& message) {
-  return encode_fields(message);
+  routing_writer write{wire_size(message)};
+  write(message);
+  // It follows the message, where earlier releases ignore it.
+  if (message.routes.split_from != 0)
+    write(message.routes.split_from);
+  return write.take();
 }
 
 bool decode_routing(const payload& bytes, shard_calls& message) {
@@ -220,7 +225,15 @@ bool decode_routing(const payload& bytes, shard_replies& message) {
   return true;
 }
 bool decode_routing(const payload& bytes, routes_reply& message) {
-  return decode_fields(bytes, message);
+  routing_reader read{bytes};
+  read(message);
+  if (!read.ok() || read.at_end())
+    return read.ok();
+  std::uint32_t split_from = 0;
+  read(split_from);
+  if (split_from < message.routes.shards.size())
+    message.routes.split_from = split_from;
+  return true;
 }
 
 }  // namespace quorate

@@ -2,6 +2,7 @@
 // A request's way to its shard's channel: limits, lines, admission and lookups.
 #include "actors/wording.hpp"
 #include "runtime/routing/shard_router.hpp"
+#include "runtime/shards/shard_count.hpp"
 #include "runtime/shards/shard_scope.hpp"
 
 #include <algorithm>
@@ -123,6 +124,10 @@ routing_policy::verdict shard_router::admit(routed_request& r, const keyspace_ro
                 "; it was not executed. If the keyspace was just created anew, send it again",
             true};
   const auto shards = static_cast<std::uint32_t>(routes->shards.size());
+  // A stream of a key may have derived its shard from a count. A node's own requests are checked by their shard.
+  if (!r.request.from_node && (where.part == selector_scope::shard || (r.is_stream && where.shards != 0)))
+    if (auto wrong = check_shard_count(where.keyspace, where.shards, shards, routes->split_from))
+      return {wrong->code, std::move(wrong->message), true};
   if (where.part == selector_scope::key)
     where.shard = shard_of(r.request.key, shards);
   else if (where.part == selector_scope::every)

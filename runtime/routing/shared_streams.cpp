@@ -24,7 +24,7 @@ void shared_streams::open(feed_subscribe request) {
   const auto id = request.id;
   ENSURE(request.only_key.outline != nullptr && !streams_.contains(id), "shared streams: an invalid request");
   const group_name name{request.shards.keyspace, request.shards.machine, request.shards.shard,
-                        request.service};
+                        request.shards.shards, request.service};
   auto& g = groups_.try_emplace(name, group{name}).first->second;
   g.members.insert(id);
   g.by_key[request.only_key.key].insert(id);

@@ -59,7 +59,7 @@ public:
   [[nodiscard]] effects take_effects() { return std::exchange(effects_, {}); }
 
 private:
-  using group_name = std::tuple<std::string, std::string, std::uint32_t, std::uint8_t>;
+  using group_name = std::tuple<std::string, std::string, std::uint32_t, std::uint32_t, std::uint8_t>;
   struct group;
 
   struct stream {

@@ -83,10 +83,14 @@ _NOT_EXECUTED = {"no_quorum", "overloaded", "no_instance", "shutting_down", "mov
 
 
 class Refused(Exception):
-    """The request was rejected and not executed. `status` is the HTTP status and `error` the error code."""
+    """The request was rejected and not executed. `status` is the HTTP status and `error` the error code.
+
+    `shards` is the keyspace's number of shards if the request has named another or none, and otherwise None.
+    """
 
     def __init__(self, status: int, answer: Mapping[str, Any]) -> None:
         self.status, self.error = status, answer.get("error", "")
+        self.shards: int | None = answer.get("shards")
         super().__init__(answer.get("message", str(status)))
 
 
@@ -254,6 +258,14 @@ def _is_loopback(host: str) -> bool:
         return host == "localhost" or ipaddress.ip_address(host).is_loopback
     except ValueError:
         return False
+
+
+def _without_refused_count(path: str, error: Mapping[str, Any]) -> str | None:
+    """A node before version 0.5 refuses the count after a shard's number, and has no split keyspaces."""
+    if '"shards" is not supported' not in str(error.get("message")):
+        return None
+    older = re.sub(r"([?&]shard=\d+)&shards=\d+", r"\1", path)
+    return None if older == path else older
 
 
 def _error_in(status: int, content: bytes) -> dict[str, Any]:
@@ -559,6 +571,9 @@ class Cluster(_Store):
             else:
                 error = _error_in(status, content) if status >= 300 else {}
                 reasons[node] = error.get("message", "")
+                if older := _without_refused_count(path, error):
+                    path = older
+                    continue
                 if status not in (429, 500, 502, 503, 504):
                     if not (in_doubt and error) or error.get("error") in _STORED_ERRORS:
                         return status, response.headers, content
@@ -627,6 +642,9 @@ class Cluster(_Store):
         with self, self._send(connection, "GET", path, None, {}) as response:
             if response.status != 200:
                 error = _error_in(response.status, response.read())
+                if older := _without_refused_count(path, error):
+                    yield from self._stream(older, deadline)
+                    return
                 if response.status < 500 and response.status not in (408, 429):
                     raise Refused(response.status, error)
                 raise Unreachable(error["message"])
@@ -743,15 +761,21 @@ class Keyspace(_Store):
     indices count per shard. A request that spans shards raises Refused with the error "cross_shard".
     """
 
-    def __init__(self, cluster: Cluster, name: str, shard: int | None = None) -> None:
+    def __init__(self, cluster: Cluster, name: str, shard: int | None = None,
+                 shards: int | None = None) -> None:
         if not name:
             raise ValueError("the name of a keyspace must not be empty")
         self.name = name
         self._cluster, self._shard, self._root = cluster, shard, "/keyspaces/" + _quote(name)
+        self._shards = shards
 
-    def shard(self, number: int) -> Keyspace:
-        """Returns a handle whose scans, watches and log cover one whole shard."""
-        return Keyspace(self._cluster, self.name, number)
+    def shard(self, number: int, shards: int | None = None) -> Keyspace:
+        """Returns a handle whose scans, watches and log cover one whole shard.
+
+        shards: The keyspace's number of shards, which is required if it was split. With another count, the
+            number means other keys, so requests raise Refused (412) with the current one in `shards`.
+        """
+        return Keyspace(self._cluster, self.name, number, shards)
 
     def actor(self, name: str) -> Actor:
         """Returns a handle for the actor in this keyspace, with all its shards."""
@@ -784,7 +808,8 @@ class Keyspace(_Store):
 
     def _target(self, path: str) -> str:
         shard = "" if self._shard is None else f"{'&' if '?' in path else '?'}shard={self._shard}"
-        return self._root + path + shard
+        count = f"&shards={self._shards}" if shard and self._shards is not None else ""
+        return self._root + path + shard + count
 
     def _watcher(self) -> Cluster:
         return self._cluster._copy()
@@ -1080,7 +1105,7 @@ class Actor:
     def _path(self, last: str, parameters: Mapping[str, object]) -> str:
         root = "/keyspaces/" + _quote(self._keyspace) if self._keyspace else ""
         given = {name: value for name, value in parameters.items()
-                 if value is not None and (root or name != "shard")}
+                 if value is not None and (root or name not in ("shard", "shards"))}
         query = urllib.parse.urlencode(given, quote_via=urllib.parse.quote)
         return f"{root}/actors/{_quote(self.name)}/{_quote(last)}" + (query and "?" + query)
 
@@ -1441,6 +1466,8 @@ class _Worker:
         self.mutex = threading.Lock()
         self.changed = threading.Condition(self.mutex)
         self.lanes: collections.deque[_Lane] = collections.deque()
+        self.threads: list[threading.Thread] = []  # They keep the leases, also of lanes that were divided.
+        self.names_count = False  # Whether the nodes are known to take the parameter "shards".
         self.types: list[str] = []
         self.settled_at = -math.inf
         self.failure: BaseException | None = None
@@ -1448,10 +1475,11 @@ class _Worker:
 
     def run(self, handler: Callable[[Event], object], stop: threading.Event) -> None:
         self._open_lanes()
-        threads = [threading.Thread(target=lane.keep_lease, daemon=True) for lane in self.lanes]
         helpers = [threading.Thread(target=self._work, args=(handler, stop), daemon=True)
                    for _ in range(self.concurrency - 1)]
-        for thread in threads + helpers:
+        with self.mutex:
+            self._start_lanes()
+        for thread in helpers:
             thread.start()
         try:
             self._work(handler, stop)
@@ -1462,10 +1490,25 @@ class _Worker:
                 self.ended = True
                 for lane in self.lanes:
                     lane.changed.notify_all()
-            for thread in threads:
+            for thread in self.threads:
                 thread.join()
         if self.failure:
             raise self.failure
+
+    def _start_lanes(self) -> None:
+        for lane in self.lanes:
+            self.threads.append(threading.Thread(target=lane.keep_lease, daemon=True))
+            self.threads[-1].start()
+
+    def divide(self, shards: int) -> None:
+        """Replaces each lane by those of the shards that have its keys now. Needs the mutex."""
+        factor, rest = divmod(shards, len(self.lanes))
+        if rest or factor & (factor - 1):
+            message = f"the keyspace was created again with {shards} shards; call consume again"
+            raise Refused(404, {"error": "no_such_keyspace", "message": message})
+        if factor > 1 and not self.ended:
+            self.lanes = collections.deque(child for lane in self.lanes for child in lane.divide(factor))
+            self._start_lanes()
 
     def _work(self, handler: Callable[[Event], object], stop: threading.Event) -> None:
         try:
@@ -1477,7 +1520,7 @@ class _Worker:
 
     def _open_lanes(self) -> None:
         """Learns the number of shards from the first one that responds."""
-        cluster, attempt = self.actor._cluster, 0
+        cluster, attempt, shards = self.actor._cluster, 0, None
         deadline = time.monotonic() + cluster.patience
         with cluster._copy() as own:
             own.patience = 0
@@ -1485,10 +1528,12 @@ class _Worker:
                 # One round of the nodes for shard 0, in case it is the only one.
                 shard = max(0, attempt + 1 - len(own.nodes))
                 try:
-                    grant = self.request(own, "PUT", {"shard": shard})
+                    grant = self.request(own, "PUT", {"shard": shard, "shards": shards})
                     break
                 except Refused as refused:
-                    if shard == 0 or refused.error != "bad_parameter":
+                    if refused.shards not in (None, shards):
+                        shards = refused.shards
+                    elif shard == 0 or refused.error != "bad_parameter":
                         raise
                     attempt = 0
                 except Unreachable:
@@ -1499,11 +1544,12 @@ class _Worker:
         if self.attempts_max and "jobs" not in grant:
             message = "attempts_max needs feature level 8; upgrade all nodes and raise the level"
             raise Refused(400, {"error": "not_spoken", "message": message})
-        self.types = grant["types"]
+        self.types, self.names_count = grant["types"], "jobs" in grant
         if self.parameters["start"] == "newest":
             # A shard that is reached later must not skip the events that it publishes until then.
             self.parameters["start"] = str(grant["time_ms"] * 1000)
-        self.lanes.extend(_Lane(self, own._copy(), number) for number in range(grant["shards"]))
+        count = grant["shards"]
+        self.lanes.extend(_Lane(self, own._copy(), number, count) for number in range(count))
 
     def request(self, cluster: Cluster, method: str, parameters: Mapping[str, object],
                 report: Mapping[str, object] | None = None) -> Any:
@@ -1545,8 +1591,8 @@ class _Worker:
     def is_stuck(self, lane: _Lane) -> bool:
         """Whether one of the lane's events is overdue, or that of every thread. Its lease then runs out."""
         now = _lease_clock()
-        overdue = [one for one in self.lanes for job in one.open if job.stuck_at <= now]
-        return lane in overdue or len(overdue) >= self.concurrency
+        overdue = {job for one in self.lanes for job in one.open if job.stuck_at <= now}
+        return not overdue.isdisjoint(lane.open) or len(overdue) >= self.concurrency
 
     def shares(self) -> tuple[int, collections.Counter[str]]:
         """Returns the number of busy shards of this worker, and of each other one."""
@@ -1579,8 +1625,9 @@ class _Lane:
     Invariant: every event up to `done` was handled or set aside, by this worker or by another.
     """
 
-    def __init__(self, worker: _Worker, cluster: Cluster, shard: int) -> None:
-        self.worker, self.cluster, self.shard = worker, cluster, shard
+    def __init__(self, worker: _Worker, cluster: Cluster, shard: int, shards: int = 1) -> None:
+        self.worker, self.cluster, self.shard, self.shards = worker, cluster, shard, shards
+        self.children: list[_Lane] = []  # They replace this lane once the keyspace has more shards.
         self.changed = threading.Condition(worker.mutex)
         self.queue: collections.deque[_Job] = collections.deque()
         self.open: list[_Job] = []  # The jobs that a thread has taken. The queue may have dropped them.
@@ -1592,6 +1639,30 @@ class _Lane:
         self.gives_way = False  # Whether it leaves an event that keeps failing to other workers.
         self.valid_until = self.renew_at = self.claim_at = self.retry_claim_at = self.standby_until = 0.0
         self.active_at = self.warned_at = self.granted_at = -math.inf
+
+    def divide(self, factor: int) -> list[_Lane]:
+        """Returns the lanes that continue this one. They begin no job until its open ones have ended."""
+        jobs = self._progress(releases=True)[1]["jobs"]
+        for shard in range(self.shard * factor, (self.shard + 1) * factor):
+            child = _Lane(self.worker, self.cluster._copy(), shard, self.shards * factor)
+            child.done, child.epoch, child.open = self.done, self.epoch, list(self.open)
+            child.inherited = {state["position"]: state for state in jobs}
+            self.children.append(child)
+        self.stream, self.valid_until = None, 0
+        self.changed.notify_all()
+        return self.children
+
+    def _close(self, job: _Job) -> None:
+        """Forgets an open job, also in the lanes that wait for it."""
+        self.open.remove(job)
+        if job.finished and job not in self.queue:
+            self.inherited[job.position] = {"position": job.position, "finished": True}
+        for child in self.children:
+            child._close(job)
+        self.changed.notify_all()
+
+    def _address(self) -> dict[str, Any]:
+        return {"shard": self.shard, "shards": self.shards if self.worker.names_count else None}
 
     def _may_begin(self) -> bool:
         return _lease_clock() < self.valid_until and not (self.hand_over or self.gives_way)
@@ -1643,9 +1714,8 @@ class _Lane:
         while self._is_unstored(job) and self._may_begin() and job in self.queue:
             self.changed.wait(_WORKER_POLL_SECONDS)
         if not job.event or not self._may_begin() or job not in self.queue:
-            self.open.remove(job)
+            self._close(job)
             job.attempts -= 1
-            self.changed.notify_all()
             return None
         job.stuck_at = _lease_clock() + self.worker.handler_timeout
         return dataclasses.replace(job.event, body=copy.deepcopy(job.event.body), epoch=self.epoch)
@@ -1656,12 +1726,9 @@ class _Lane:
     def end(self, job: _Job, reason: str | None) -> None:
         """Ends an attempt, which has failed if there is a reason."""
         now = _lease_clock()
-        self.open.remove(job)
         job.stuck_at, job.interrupted = math.inf, False
         if reason is None:
             job.event, job.finished = None, True
-            if job not in self.queue:
-                self.inherited[job.position] = {"position": job.position, "finished": True}
         elif 0 < self.worker.attempts_max <= job.attempts:
             job.event, job.reason = None, reason
         else:
@@ -1670,8 +1737,8 @@ class _Lane:
             job.gives_up_at = min(job.gives_up_at, now + self.worker.handler_timeout)
             if now >= job.gives_up_at and not self.worker.attempts_max:
                 self.gives_way, job.gives_up_at = True, math.inf
+        self._close(job)
         self._advance(self.done)
-        self.changed.notify_all()
 
     def _advance(self, position: int) -> None:
         """Moves `done` to `position`, and on over the jobs that are finished."""
@@ -1692,7 +1759,7 @@ class _Lane:
                 self.worker.failure = failure
             # If this fails, the lease expires.
             with contextlib.suppress(Refused, Unreachable):
-                if self.epoch or self.mine:
+                if (self.epoch or self.mine) and not self.children:
                     with self.changed:
                         self.valid_until, self.cluster.patience = 0, self.cluster.timeout
                         progress = self._progress(releases=True)
@@ -1703,7 +1770,7 @@ class _Lane:
 
     def _progress(self, releases: bool) -> tuple[dict[str, Any], dict[str, Any]]:
         """Returns the parameters and the body of a request. A release also names the finished jobs."""
-        parameters: dict[str, Any] = {"shard": self.shard, "epoch": self.epoch, "done": self.done}
+        parameters: dict[str, Any] = self._address() | {"epoch": self.epoch, "done": self.done}
         jobs = dict(self.inherited)
         for job in self.queue:
             if job.finished and releases:
@@ -1733,9 +1800,9 @@ class _Lane:
         return min(self.standby_until, now + 1)
 
     def _await_claim(self) -> bool:
-        """An idle lane sends nothing, so that its shard can sleep. Returns False at the worker's end."""
+        """An idle lane sends nothing, so that its shard can sleep. Returns False at the lane's end."""
         with self.changed:
-            while not self.worker.ended:
+            while not (self.worker.ended or self.children):
                 now = _lease_clock()
                 due = self._claim_due(now)
                 if due == math.inf:
@@ -1763,6 +1830,12 @@ class _Lane:
         try:
             grant = self.worker.request(self.cluster, "DELETE" if releases else "PUT", sent, report)
         except (Refused, Unreachable) as failure:
+            if isinstance(failure, Refused) and failure.shards not in (None, sent["shards"]):
+                with self.changed:
+                    self.worker.names_count = True
+                    if not self.children:
+                        self.worker.divide(failure.shards or 0)
+                return
             if isinstance(failure, Refused):
                 if failure.status in (401, 403, 412):
                     raise
@@ -1770,10 +1843,12 @@ class _Lane:
             with self.changed:
                 self._pause_after(failure)
             return
-        if grant["shards"] != len(self.worker.lanes):
-            message = f"the keyspace was created again with {grant['shards']} shards; call consume again"
-            raise Refused(404, {"error": "no_such_keyspace", "message": message})
         with self.changed:
+            self.worker.names_count = "jobs" in grant
+            if grant["shards"] != self.shards and not self.children:
+                self.worker.divide(grant["shards"])
+            if self.children or grant["shards"] != self.shards:
+                return
             for job, count in attempts if grant["epoch"] == self.epoch != 0 else ():
                 job.stored_attempts = count
             self._accept(grant, sent["done"])
@@ -1836,7 +1911,7 @@ class _Lane:
             return self.worker.ended or self.stream is not stream
 
         reason: object = "the stream ended"
-        path = self.worker.actor._path("events", {"shard": self.shard, "from": last + 1})
+        path = self.worker.actor._path("events", self._address() | {"from": last + 1})
         events = _read_events(stream, path, math.inf, self.worker.parameters["consumer"])
         try:
             with stream, contextlib.closing(events):
@@ -1901,6 +1976,7 @@ def main() -> int:
     parser.add_argument("--identity", default=_FROM_ENVIRONMENT, help="e.g. certs/alice (QUORATE_IDENTITY)")
     parser.add_argument("--keyspace", help="use the keys or the log of this keyspace")
     parser.add_argument("--shard", type=int, help="address this whole shard of the keyspace")
+    parser.add_argument("--shards", type=int, help="the keyspace's number of shards, if it was split")
     parser.add_argument("command", choices=word_counts)
     parser.add_argument("words", nargs=argparse.REMAINDER, help="its arguments, which may start with -")
     arguments = parser.parse_args()
@@ -1912,12 +1988,14 @@ def main() -> int:
         parser.error(f"wrong number of arguments for {arguments.command}; options go before it")
     if arguments.shard is not None and arguments.keyspace is None:
         parser.error("--shard needs --keyspace")
+    if arguments.shards is not None and arguments.shard is None:
+        parser.error("--shards needs --shard")
     signal.signal(signal.SIGINT, signal.SIG_DFL)
     try:
         with Cluster(endpoints or "", identity=arguments.identity, config=arguments.config,
                      token_file=arguments.token_file) as cluster:
             store = cluster if arguments.keyspace is None else Keyspace(cluster, arguments.keyspace,
-                                                                        arguments.shard)
+                                                                        arguments.shard, arguments.shards)
             _run(store, arguments.command, words)
         return 0
     except BrokenPipeError:

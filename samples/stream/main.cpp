@@ -58,7 +58,7 @@ public:
     if (!keyspace_)
       cluster_.follow(service, {}, told);
     for (std::uint32_t shard = 0; keyspace_ && shard < about_.shards; ++shard)
-      keyspace_->shard(shard).follow(about_.events_of(service), {}, told);
+      keyspace_->shard(shard, about_.shards).follow(about_.events_of(service), {}, told);
   }
 
 private:

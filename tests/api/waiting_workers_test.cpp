@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The writes of workers that wait for each other's shards.
+// The claims of workers that wait for each other's shards, or whose keyspace gets more shards.
 #include "actors/probe_view.hpp"
 #include "runtime/effects/event_table.hpp"
 #include "runtime/handle/event_reader.hpp"
+#include "runtime/shards/shard_count.hpp"
 #include "runtime/state/machine_view.hpp"
 #include "tests/api/effects_bank.hpp"
 
@@ -85,6 +86,117 @@ TEST_CASE("the writes for a shard do not grow with the number of workers") {
     CHECK(leases->claims / size <= 60);
     leases->close();
     caf::anon_send_exit(failing.actor, caf::exit_reason::kill);
+    b.cluster.run_for(1s);
+  }
+}
+
+/// A keyspace that doubles while it serves. Each shard has leases and a stream of its own.
+struct doubling_keyspace final : backend {
+  /// The first shard has the events 1 to 3, and the second 11. A child shows those of its sibling without content.
+  [[nodiscard]] std::vector<std::uint64_t> positions_of(std::uint32_t shard) const {
+    return shard < cursors.size() / 2 ? std::vector<std::uint64_t>{1, 2, 3} : std::vector<std::uint64_t>{11};
+  }
+  [[nodiscard]] std::uint32_t owner_of(std::uint64_t position) const {
+    const auto last = static_cast<std::uint32_t>(cursors.size()) - 1;
+    return position == 11 ? last : position == 3 ? last / 2 : 0;
+  }
+  [[nodiscard]] status check(const shard_selector& to) const {
+    return check_shard_count("accounts", to.shards, static_cast<std::uint32_t>(cursors.size()), 1);
+  }
+  void split() {
+    for (const auto cursor : std::exchange(cursors, {}))
+      cursors.insert(cursors.end(), 2, cursor);
+  }
+
+  void submit(std::vector<request> requests) override {
+    for (const auto& one : requests) {
+      if (const auto wrong = check(one.shards)) {
+        one.done({wrong->code, payload{wrong->message}});
+        continue;
+      }
+      const auto claim = parse_effects_request(one.body.view().substr(1)).value().consume();
+      CHECK(claim.shards() == cursors.size());
+      // Epochs come from the clock, so those of different shards can be equal.
+      auto& cursor = cursors.at(one.shards.shard);
+      cursor = claim.epoch() == 7 ? std::max(cursor, claim.done()) : cursor;
+      effect_wire::Grant grant;
+      grant.set_epoch(7);
+      grant.set_cursor(cursor);
+      grant.set_shards(claim.shards());
+      one.done({errc::ok, payload{grant.SerializeAsString()}});
+    }
+  }
+  std::uint64_t follow(service_id, std::uint64_t, follower) override { return 0; }
+  std::uint64_t follow_shard(const shard_selector& to, service_id, std::uint64_t, follower receive) override {
+    feed_part part;
+    if (const auto wrong = check(to))
+      part = {{}, {}, wrong->code, payload{wrong->message}};
+    for (const auto position :
+         part.code == errc::ok ? positions_of(to.shard) : std::vector<std::uint64_t>{}) {
+      effect_wire::Event event;
+      event.set_position(position);
+      event.mutable_from()->set_actor(owner_of(position) == to.shard ? "bank" : "");
+      event.set_type("Credit");
+      part.rows.push_back({ordered_key(position), payload{event.SerializeAsString()}});
+    }
+    receive(part);
+    return 0;
+  }
+  void acknowledge(std::uint64_t, std::size_t) override {}
+  void unfollow(std::uint64_t) override {}
+  void close() override {}
+
+  std::vector<std::uint64_t> cursors{0, 0};
+};
+
+TEST_CASE("a worker keeps its progress and order when its keyspace doubles during a job") {
+  for (const auto splits : {1U, 2U}) {
+    CAPTURE(splits);
+    branch b{{.nodes = 1, .shards = 1}};
+    const auto keyspace = std::make_shared<doubling_keyspace>();
+    using positions = std::vector<std::uint64_t>;
+    const auto begun = std::make_shared<positions>();
+    event_reader_setup setup;
+    setup.connection = keyspace;
+    setup.actor = "bank";
+    setup.types = {"Credit"};
+    setup.consumer = "jobs";
+    setup.holder = 1;
+    // The events 1 and 11 stay open until it gets a tick.
+    setup.receiver = b.cluster.system().spawn([begun](caf::event_based_actor* self) -> caf::behavior {
+      const auto open = std::make_shared<std::vector<caf::response_promise>>();
+      return {[=](std::uint64_t position) {
+                begun->push_back(position);
+                open->push_back(self->make_response_promise());
+                if (position % 10 != 1)
+                  open->back().deliver();
+              },
+              [=](caf::tick_atom) {
+                for (auto& promise : std::exchange(*open, {}))
+                  if (promise.pending())
+                    promise.deliver();
+              }};
+    });
+    setup.make_request = [](const effect_wire::Event& event, std::uint32_t, std::uint64_t) {
+      return caf::make_message(std::uint64_t{event.position()});
+    };
+    setup.make_end = [](caf::actor_id, const failure&) { return caf::make_message(subscription_ended{}); };
+    setup.groups = {{actor_shard("accounts", 0, 2)}, {actor_shard("accounts", 1, 2)}};
+    static_cast<void>(spawn_event_reader(b.cluster.system(), setup));
+    b.cluster.run_for(1s);
+    for (std::uint32_t i = 0; i < splits; ++i) {
+      keyspace->split();
+      b.cluster.run_for(15s);
+    }
+    CHECK(*begun == positions{1, 11});
+    caf::anon_send(setup.receiver, caf::tick_atom_v);
+    b.cluster.run_for(5s);
+    std::ranges::sort(*begun);
+    CHECK(*begun == positions{1, 2, 3, 11});
+    // The late progress of the old shard 1 has not reached the new one.
+    CHECK(keyspace->cursors ==
+          (splits == 1 ? positions{3, 3, 11, 11} : positions{3, 3, 3, 3, 11, 11, 11, 11}));
+    caf::anon_send_exit(setup.receiver, caf::exit_reason::kill);
     b.cluster.run_for(1s);
   }
 }

@@ -3,6 +3,7 @@
 
 #include "runtime/edges/http/json_text.hpp"
 #include "runtime/messages/stored_texts.hpp"
+#include "runtime/shards/shard_count.hpp"
 
 namespace quorate {
 
@@ -57,6 +58,8 @@ http_answer error_answer(http_error error, std::string_view message, std::string
 }
 
 http_answer error_answer(errc code, std::string_view message) {
+  if (const auto shards = shard_count_in(code, message); shards != 0)
+    return error_answer(http_error::precondition_failed, message, R"("shards":)" + std::to_string(shards));
   return error_answer(http_error_of(code), display_text(code, message.empty() ? sentence_of(code) : message));
 }
 

@@ -169,6 +169,9 @@ http_routes::http_routes(std::span<const http_page> pages) : pages_(pages) {
 bool http_routes::route::matches(std::span<const std::string> target) const {
   if (target.empty() || target.size() < segments.size() || (!has_key && target.size() > segments.size()))
     return false;
+  // The many routes of keyspaces share their first two segments, so the third rules most of them out.
+  if (keyspace_at == 1 && name_at > 2 && segments[2] != target[2] && !is_placeholder(segments[2]))
+    return false;
   const auto extra = target.size() - segments.size();
   for (std::size_t i = 0; i < segments.size(); ++i) {
     // A key absorbs the extra segments.

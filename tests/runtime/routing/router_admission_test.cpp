@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What a router admits: keyspaces, scopes, access rules, and the calls of C++ clients.
 #include "runtime/messages/opening_nonce.hpp"
+#include "runtime/shards/shard_count.hpp"
 #include "tests/runtime/routing/routing_fixture.hpp"
 
 #include <doctest/doctest.h>
@@ -133,6 +134,50 @@ TEST_CASE("a write to an ended shard goes to the keyspace's successor, if there 
     look_up();
     CHECK(r.answers() == "1 no_such_keyspace");
   }
+}
+
+TEST_CASE("a shard's number counts only with the current number of shards") {
+  struct example {
+    std::uint32_t split_from;
+    std::uint32_t named;
+    bool is_accepted;
+  };
+  for (const auto& one :
+       {example{0, 0, true}, example{0, 4, true}, example{0, 2, false}, example{2, 0, false},
+        example{2, 2, false}, example{2, 4, true}, example{2, 8, false}}) {
+    CAPTURE(one.split_from);
+    CAPTURE(one.named);
+    router_fixture r{setup_at(n4), 4};
+    auto keyspace = keyspace_on({n1, n2, n3}, 4);
+    keyspace.settings.set_split_from(one.split_from);
+    r.view = view_with({keyspace}, 2);
+    r.show();
+    auto read = request_for(1, "all", request_kind::read);
+    read.shards = {"k", shard_selector::scope::shard, 1, "", one.named};
+    r.submit(read);
+    // The node's view may be outdated, so it refuses only after a lookup.
+    CHECK(r.barrier(2) == !one.is_accepted);
+    CHECK(r.called().empty() == !one.is_accepted);
+    CHECK(r.answers() == (one.is_accepted ? "" : "1 precondition_failed"));
+    CHECK(shard_count_in(r.last_reply.code, r.last_reply.body.view()) == (one.is_accepted ? 0U : 4U));
+    r.submit(request_for(2, "a", request_kind::read));
+    CHECK(!r.called().empty());
+  }
+}
+
+TEST_CASE("a request that was sent before a split is not passed to the shard that has its number now") {
+  router_fixture r{setup_at(n4), 2};
+  auto read = request_for(1, "all", request_kind::read);
+  read.shards = {"k", shard_selector::scope::shard, 1, "", 2};
+  r.submit(read);
+  REQUIRE(r.called() == "n1");
+  auto keyspace = keyspace_on({n1, n2, n3}, 4, 3);
+  keyspace.settings.set_split_from(2);
+  r.view = view_with({keyspace}, 2);
+  r.show();
+  r.barrier(2);
+  CHECK(r.answers() == "1 precondition_failed");
+  CHECK(r.called() == "");
 }
 
 TEST_CASE("a request outside of its scope is refused without being sent") {

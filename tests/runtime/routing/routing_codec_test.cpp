@@ -80,6 +80,16 @@ TEST_CASE("replies and routes survive the wire") {
   CHECK(decoded.nodes == routes.nodes);
 }
 
+TEST_CASE("the routes of a split keyspace begin with what earlier releases read") {
+  routes_reply routes{.id = token{1}, .routes = {.name = "k", .shards = {{group_id{5}}, {group_id{6}}}}};
+  const auto earlier = encode_routing(routes);
+  routes.routes.split_from = 1;
+  CHECK(encode_routing(routes).starts_with(earlier));
+  routes_reply decoded;
+  REQUIRE(decode_routing(payload{encode_routing(routes)}, decoded));
+  CHECK(decoded.routes == routes.routes);
+}
+
 TEST_CASE("a message with too many elements is refused before memory is taken for them") {
   shard_calls message;
   CHECK(!decode_routing(payload{"\x01\x80\x80\x20" + std::string(4 << 20, '\0')}, message));

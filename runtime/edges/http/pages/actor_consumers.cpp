@@ -4,6 +4,7 @@
 #include "runtime/edges/http/pages/pages.hpp"
 #include "runtime/effects/event_table.hpp"
 #include "runtime/observe/hexadecimal.hpp"
+#include "runtime/shards/shard_count.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -11,10 +12,15 @@ namespace quorate::pages {
 
 namespace {
 
-http_answer grant_answer(const effect_wire::Request::Consume& request, std::string_view body) {
+http_answer grant_answer(const std::string& keyspace, const effect_wire::Request::Consume& request,
+                         std::string_view body) {
   effect_wire::Grant grant;
   if (!grant.ParseFromString(std::string{body}))
     return unreadable_answer();
+  if (grant.other_shards()) {
+    const auto wrong = other_shard_count(keyspace, request.shards(), grant.shards());
+    return error_answer(wrong.code, wrong.message);
+  }
   if (request.remove())
     return {.body = "{}"};
   if (grant.has_unknown_type())
@@ -79,7 +85,9 @@ page_result consumer_command(const page_request& asked, effect_wire::Request::Co
     return bad_parameter(R"(The parameter "consumer" must be a name of 1 to 255 bytes.)");
   consume.set_actor(std::string{asked.name});
   consume.set_name(*name);
-  own_request command{{}, std::bind_front(grant_answer, consume)};
+  if (std::uint64_t shards = 0; !asked.query.read("shards", 1, UINT32_MAX, shards) && shards != 0)
+    consume.set_shards(static_cast<std::uint32_t>(shards));
+  own_request command{{}, std::bind_front(grant_answer, std::string{asked.keyspace}, consume)};
   effect_wire::Request request;
   *request.mutable_consume() = std::move(consume);
   command.request.kind = request_kind::write;

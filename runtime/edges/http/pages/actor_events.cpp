@@ -57,7 +57,6 @@ bool begin_after_command(std::string_view result, stream_wish& stream) {
   effect_wire::StreamPosition start;
   const auto is_valid = start.ParseFromString(std::string{result});
   stream.from = start.after() + 1;
-  stream.shards.shard = start.shard();
   return is_valid;
 }
 

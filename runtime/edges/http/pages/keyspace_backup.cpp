@@ -30,7 +30,7 @@ http_answer replica_not_ready(const shards::Shard& row) {
 }
 
 /// A snapshot can be of any size, so it is not passed on from node to node.
-http_answer redirect_to_member(const shards::Shard& row, const shard_view& view, bool local) {
+http_answer redirect_to_member(const shards::Shard& row, const shard_view& view, const std::string& options) {
   const auto nodes = nodes_in(*view.record);
   for (const auto id : row.stable_members()) {
     const auto node = nodes.find(node_id{id});
@@ -41,7 +41,7 @@ http_answer redirect_to_member(const shards::Shard& row, const shard_view& view,
     append_json_string(answer.body, node->second->name());
     answer.body += '}';
     answer.fields.add("Location", "//" + node->second->http() + "/keyspaces/" + row.keyspace() +
-                                      "/snapshot?shard=" + shard + (local ? "&consistency=local" : ""));
+                                      "/snapshot?shard=" + shard + options);
     answer.fields.add(shard_header, shard);
     return answer;
   }
@@ -141,8 +141,8 @@ page_result get_shard_snapshot(const page_request& asked, const edge_backend& no
     return std::move(*wrong);
   const auto& keyspace = known->entry->settings;
   if (!shard)
-    return error_answer(http_error::cross_shard, "A snapshot is of one shard. Add shard=N with N from 0 to " +
-                                                     std::to_string(keyspace.shards() - 1) +
+    return error_answer(http_error::cross_shard, "A snapshot is of one shard. Add " +
+                                                     shard_parameters_text(keyspace) +
                                                      ", or run quorate keyspace backup.");
   const auto& row = known->entry->shards[*shard];
   const auto local = barrier.kind == request_kind::read_local;
@@ -155,10 +155,14 @@ page_result get_shard_snapshot(const page_request& asked, const edge_backend& no
     // The view may be outdated, and a member whose replica is starting must not redirect to itself.
     if (!asked.keyspace_lookup)
       return look_up_keyspaces{true};
-    return backups->holds(*row) ? replica_not_ready(*row) : redirect_to_member(*row, *known->view, local);
+    // The member may run a release that takes no count, unless the keyspace was split.
+    const auto options = (keyspace.split_from() == 0 ? "" : "&shards=" + std::to_string(keyspace.shards())) +
+                         (local ? "&consistency=local" : "");
+    return backups->holds(*row) ? replica_not_ready(*row) : redirect_to_member(*row, *known->view, options);
   }
   barrier.body = payload{std::string{position_query}};
-  barrier.shards = {keyspace.name(), shard_selector::scope::shard, *shard, keyspace.machine()};
+  barrier.shards = {keyspace.name(), shard_selector::scope::shard, *shard, keyspace.machine(),
+                    keyspace.shards()};
   return own_request{std::move(barrier), [&node, backups, row](std::string_view position) {
                        // If a restore has replaced the group meanwhile, the position is the new group's.
                        const auto replaced = !node.data->shards()->map->find(group_id{row->group()});

@@ -108,10 +108,10 @@ std::optional<http_answer> refuse_machine(const keyspace_row& row, const shards:
 
 /// `other` names the alternatives to the parameter `shard`.
 http_answer spans_shards(const shards::Keyspace& keyspace, std::string_view other) {
-  return error_answer(http_error::cross_shard,
-                      "The request spans the shards of the keyspace " + in_quotes(keyspace.name()) +
-                          ", and was not executed. Add " + std::string{other} + "shard=N with N from 0 to " +
-                          std::to_string(keyspace.shards() - 1) + ".");
+  return error_answer(http_error::cross_shard, "The request spans the shards of the keyspace " +
+                                                   in_quotes(keyspace.name()) +
+                                                   ", and was not executed. Add " + std::string{other} +
+                                                   shard_parameters_text(keyspace) + ".");
 }
 
 /// Parses the key-value command or query that a handler has made.
@@ -194,8 +194,10 @@ page_result route_stream(stream_wish stream, shard_selector part, const keyspace
 std::optional<http_answer> refuse_other_identity(const page_request& asked,
                                                  const shards::Keyspace& keyspace) {
   const auto* expected = asked.query.find("keyspace_id");
+  if (expected == nullptr)
+    return std::nullopt;
   const auto id = hexadecimal(identity_of(keyspace));
-  if (expected == nullptr || *expected == id)
+  if (*expected == id)
     return std::nullopt;
   return error_answer(http_error::no_such_keyspace,
                       "The keyspace " + in_quotes(keyspace.name()) + " has the ID " + id + ", not " +
@@ -255,13 +257,16 @@ page_result route_in_keyspace(const keyspace_row& row, const page_request& asked
   // Actors are the program's, and the same in a keyspace as outside.
   auto result = row.plain(asked, row.machine == "services" ? node : machine);
   shard_selector part{keyspace.name(), shard ? shard_selector::scope::shard : shard_selector::scope::key,
-                      shard.value_or(0), keyspace.machine()};
+                      shard.value_or(0), keyspace.machine(), keyspace.shards()};
   if (auto* stream = std::get_if<stream_wish>(&result))
     return route_stream(std::move(*stream), std::move(part), row, keyspace);
   auto* own = std::get_if<own_request>(&result);
   auto* request = own != nullptr ? &own->request : std::get_if<client_request>(&result);
   if (request == nullptr)
     return result;
+  // A wait follows the key. The shard in the command's result may have been stored before a split.
+  if (own != nullptr && own->then && !shard)
+    part.shard = shard_of(request->key, keyspace.shards());
   request->shards = std::move(part);
   if (own != nullptr && row.choice == shard_choice::every)
     return answer_per_shard(std::move(*own), shard);
@@ -322,6 +327,7 @@ std::vector<http_page> keyspace_data_pages(std::span<const http_page> rows) {
         std::ranges::find(parameters, "key") == parameters.end())
       parameters.emplace_back("key");
     parameters.emplace_back("shard");
+    parameters.emplace_back("shards");
     parameters.emplace_back("keyspace_id");
     page.parameters = parameters;
     page.path = paths.emplace_back(std::string{"/keyspaces/{keyspace}"}.append(page.path));

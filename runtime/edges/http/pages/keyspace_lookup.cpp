@@ -6,6 +6,8 @@
 #include "runtime/members/feature_level.hpp"
 #include "runtime/observe/hexadecimal.hpp"
 #include "runtime/shards/map_identity.hpp"
+#include "runtime/shards/shard_count.hpp"
+#include "runtime/shards/shard_limits.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -49,13 +51,26 @@ std::variant<found_keyspace, page_result> find_keyspace(const page_request& aske
 
 std::optional<http_answer> read_shard(const page_request& asked, const keyspace_entry& keyspace,
                                       std::optional<std::uint32_t>& shard) {
-  if (asked.query.find("shard") == nullptr)
+  const auto& settings = keyspace.settings;
+  const auto has_shard = asked.query.find("shard") != nullptr;
+  std::uint64_t named = 0;
+  if (const auto fault = asked.query.read("shards", 1, limits::shards_max, named))
+    return bad_parameter(*fault);
+  if (const auto wrong = check_shard_count(settings.name(), static_cast<std::uint32_t>(named),
+                                           settings.shards(), has_shard ? settings.split_from() : 0))
+    return error_answer(wrong->code, wrong->message);
+  if (!has_shard)
     return std::nullopt;
   std::uint64_t number = 0;
-  if (const auto fault = asked.query.read("shard", 0, keyspace.settings.shards() - 1, number))
+  if (const auto fault = asked.query.read("shard", 0, settings.shards() - 1, number))
     return bad_parameter(*fault);
   shard = static_cast<std::uint32_t>(number);
   return std::nullopt;
+}
+
+std::string shard_parameters_text(const shards::Keyspace& keyspace) {
+  return "shard=N" + (keyspace.split_from() == 0 ? "" : "&shards=" + std::to_string(keyspace.shards())) +
+         " with N from 0 to " + std::to_string(keyspace.shards() - 1);
 }
 
 void add_identities(const keyspace_entry& keyspace, nlohmann::ordered_json& description) {

@@ -22,9 +22,13 @@ struct found_keyspace {
 [[nodiscard]] std::variant<found_keyspace, page_result> find_keyspace(const page_request& asked,
                                                                       const edge_backend& node);
 
-/// Stores the parameter "shard" in `shard` if it is present. Returns the response if it names no shard of the keyspace.
+/// Stores the parameter "shard" in `shard` if it is present. Returns the response if it names no shard of the keyspace, or if
+/// the parameter "shards" is wrong or must not be left out.
 [[nodiscard]] std::optional<http_answer> read_shard(const page_request& asked, const keyspace_entry& keyspace,
                                                     std::optional<std::uint32_t>& shard);
+
+/// Returns "shard=N with N from 0 to 11" for a remedy, with the count if the keyspace requires it.
+[[nodiscard]] std::string shard_parameters_text(const shards::Keyspace& keyspace);
 
 /// Adds what backups and restores need to the description of a keyspace: its identity, and each listed shard's group.
 void add_identities(const keyspace_entry& keyspace, nlohmann::ordered_json& description);

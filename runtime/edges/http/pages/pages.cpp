@@ -30,7 +30,8 @@ constexpr std::array<std::string_view, 4> change_parameters{"expect", "force", "
 constexpr std::array<std::string_view, 1> welcome_parameters{"disk"};
 constexpr std::array<std::string_view, 3> snapshot_parameters{"consistency", "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 4> cut_parameters{"keyspace", "skip", "timeout_ms", "wait"};
-constexpr std::array<std::string_view, 4> cut_page_parameters{"keyspace", "shard", "timeout_ms", "wait"};
+constexpr std::array<std::string_view, 5> cut_page_parameters{"keyspace", "shard", "shards", "timeout_ms",
+                                                              "wait"};
 constexpr std::array<std::string_view, 3> cut_end_parameters{"saved", "timeout_ms", "wait"};
 
 constexpr std::array<std::string_view, 5> put_parameters{"ttl_ms", "lease", "timeout_ms", "wait", "ordered"};
@@ -50,8 +51,8 @@ constexpr std::array<std::string_view, 1> since_parameters{"since"};
 constexpr std::array<std::string_view, 3> past_parameters{"from", "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 4> keyspace_parameters{"key", "consistency", "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 3> drop_parameters{"force", "timeout_ms", "wait"};
-constexpr std::array<std::string_view, 4> shard_snapshot_parameters{"shard", "consistency", "timeout_ms",
-                                                                    "wait"};
+constexpr std::array<std::string_view, 5> shard_snapshot_parameters{"shard", "shards", "consistency",
+                                                                    "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 2> upload_parameters{"upload", "offset"};
 constexpr std::array<std::string_view, 10> restore_parameters{
     "paused", "upload", "replicas", "into", "empty", "shard", "shards", "dry_run", "timeout_ms", "wait"};

@@ -142,7 +142,6 @@ bool begin_after_report(std::string_view body, stream_wish& stream) {
   workflow_wire::Report report;
   const auto is_valid = report.ParseFromArray(body.data(), static_cast<int>(body.size()));
   stream.from = report.event_last() + 1;
-  stream.shards.shard = report.shard();
   return is_valid;
 }
 
