@@ -82,6 +82,9 @@ struct event_rows {
   /// Null if subscribers receive the rows as they are stored. It travels with the rows, so that a machine that
   /// forwards another's `events()` forwards this too, also under a longer prefix.
   event_expander expand = nullptr;
+  /// If not empty, `expand` is needed only in a state that has a row with this key. That is checked once, so a group must
+  /// have the row from its start or never.
+  std::string expand_if = {};
 };
 
 /// Replicated by applying the same commands in the same order everywhere.

@@ -125,24 +125,29 @@ inline constexpr bool is_undelivered = false;
 template <class Message>
 inline constexpr bool is_undelivered<undelivered<Message>> = true;
 
-template <class... Messages>
-messages<Messages...> as_message_list(messages<Messages...>);
+template <template <class...> class List, class... Items>
+List<Items...> as_list(const List<Items...>&);
 
-template <class Class>
-auto internal_messages() {
-  if constexpr (requires { as_message_list(typename Class::internal{}); })
-    return typename Class::internal{};
+/// Returns the List that Member selects in Class. It is empty if Class has no such member, or uses the name for something else.
+template <template <class...> class List, template <class> class Member, class Class>
+auto declared_list() {
+  if constexpr (requires { as_list<List>(Member<Class>{}); })
+    return decltype(as_list<List>(Member<Class>{})){};
   else
-    return messages<>{};
+    return List<>{};
 }
 
 template <class Class>
-auto asked_queries() {
-  if constexpr (requires { as_message_list(typename Class::asked{}); })
-    return typename Class::asked{};
-  else
-    return messages<>{};
-}
+using internal_member = typename Class::internal;
+template <class Class>
+using asked_member = typename Class::asked;
+template <class Class>
+using signals_member = typename Class::signals;
+template <class Class>
+using split_member = typename Class::split;
+
+template <template <class> class Member, class Class>
+using member_messages = decltype(declared_list<messages, Member, Class>());
 
 template <class Message, class... Listed>
 constexpr bool is_among(messages<Listed...>) {
@@ -152,7 +157,7 @@ constexpr bool is_among(messages<Listed...>) {
 /// Whether only timers and other actors can send Message to Class.
 template <class Class, class Message>
 inline constexpr bool is_internal = is_undelivered<Message> || is_reply<Message> ||
-                                    is_among<Message>(decltype(internal_messages<Class>()){});
+                                    is_among<Message>(member_messages<internal_member, Class>{});
 
 /// The braces exclude an overload that is a template for all types.
 template <class Class, class Message>
@@ -169,7 +174,7 @@ concept takes_reply = requires(const Class& actor, const encoded_reply<Question>
 template <class Class, class Question>
 constexpr void check_can_be_asked() {
   static_assert(handles<Class, Question>, "quorate: the target has no `on` for this question");
-  static_assert(!handles_query<Class, Question> || is_among<Question>(decltype(asked_queries<Class>()){}),
+  static_assert(!handles_query<Class, Question> || is_among<Question>(member_messages<asked_member, Class>{}),
                 "quorate: list this query in the target's class, as `using asked = quorate::messages<...>`");
 }
 

@@ -2,6 +2,7 @@
 // Starts the readers of an actor's events: subscribers, workers and waits.
 #include "quorate/cluster_access.hpp"
 #include "runtime/effects/effect_rows.hpp"
+#include "runtime/effects/event_table.hpp"
 #include "runtime/effects/workflow_requests.hpp"
 #include "runtime/handle/event_reader.hpp"
 #include "runtime/shards/shard_count.hpp"
@@ -31,8 +32,7 @@ event_reader_setup reader_of(std::shared_ptr<backend> connection, const std::str
     const auto is_retry = event.has_retried();
     event_info info{event.from().has_key() ? std::optional{event.from().key()} : std::nullopt,
                     {},
-                    keyspace + "/" + std::to_string(shard) + "/" +
-                        std::to_string(is_retry ? retried.job().position() : event.position()),
+                    event_id(keyspace, shard, event),
                     shard,
                     epoch};
     info.time += std::chrono::milliseconds{is_retry ? retried.time_ms() : event.time_ms()};

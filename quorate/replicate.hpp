@@ -10,6 +10,7 @@
 //     static constexpr std::string_view keyspace = "pages";         // optional: it runs only there; "" is group 0
 //     using internal = quorate::messages<Expire>;                   // optional: only timers and actors send these
 //     using asked = quorate::messages<Get>;                         // optional: queries for state::ask
+//     using split = quorate::split_rules<...>;                      // optional: see quorate/split.hpp
 //   };
 //   auto visits = quorate::replicate<counter, Add, Get>("visits");
 //
@@ -29,6 +30,7 @@
 #pragma once
 
 #include "quorate/codec.hpp"
+#include "quorate/split.hpp"
 #include "quorate/state.hpp"
 #include "runtime/replicated/actor_definition.hpp"
 #include "runtime/replicated/actor_request.hpp"
@@ -85,9 +87,10 @@ public:
       version = Class::version;
     const auto shared = std::make_shared<const Class>(std::move(instance));
     keyspace = keyspace_of_actor<Class>();
+    splits = detail::declared_list<split_rules, detail::split_member, Class>().rules();
     (add_unless_internal<Messages>(shared), ...);
-    add_internal(shared, detail::internal_messages<Class>());
-    add_asked(shared, detail::asked_queries<Class>());
+    add_internal(shared, detail::member_messages<detail::internal_member, Class>{});
+    add_asked(shared, detail::member_messages<detail::asked_member, Class>{});
     [&]<int... Block>(std::integer_sequence<int, Block...>) {
       (add_returns_of_block<Block>(shared), ...);
     }
@@ -99,7 +102,7 @@ private:
 
   template <class Message>
   void add_unless_internal([[maybe_unused]] const instance_ptr& instance) {
-    if constexpr (!detail::is_among<Message>(decltype(detail::internal_messages<Class>()){}))
+    if constexpr (!detail::is_among<Message>(detail::member_messages<detail::internal_member, Class>{}))
       add_any<Message>(instance);
   }
 

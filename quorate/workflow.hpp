@@ -24,16 +24,8 @@ namespace quorate {
 
 namespace detail {
 
-template <class Flow>
-auto signals_of() {
-  if constexpr (requires { as_message_list(typename Flow::signals{}); })
-    return typename Flow::signals{};
-  else
-    return messages<>{};
-}
-
 template <class Message, class Flow>
-concept signal_of = is_among<Message>(decltype(signals_of<Flow>()){});
+concept signal_of = is_among<Message>(member_messages<signals_member, Flow>{});
 
 }  // namespace detail
 
@@ -96,7 +88,8 @@ replicated_actor define_workflow(std::string name, Flow instance, messages<Signa
 /// configuration, and must be equal on all nodes.
 template <class Flow>
 [[nodiscard]] replicated_actor make_workflow(std::string name, Flow instance = {}) {
-  return detail::define_workflow(std::move(name), std::move(instance), detail::signals_of<Flow>());
+  return detail::define_workflow(std::move(name), std::move(instance),
+                                 detail::member_messages<detail::signals_member, Flow>{});
 }
 
 }  // namespace quorate

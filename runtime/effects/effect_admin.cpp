@@ -3,6 +3,7 @@
 
 #include "runtime/effects/event_retention.hpp"
 #include "runtime/effects/event_table.hpp"
+#include "runtime/effects/shard_lineage.hpp"
 #include "runtime/effects/singleton_leases.hpp"
 #include "runtime/replicated/pool_interface.hpp"
 #include "runtime/state/store_keys.hpp"
@@ -106,15 +107,17 @@ effect_wire::Repaired repair_letters(machine_state& rows, effect_tables& tables,
   if (from >= result.before())
     return result;
   std::vector<std::tuple<std::uint64_t, std::size_t, effect_wire::Letter>> chosen;  // number, bytes
-  const auto next = scan_page(rows, table.prefix, ordered_key(from),
-                              std::min<std::uint64_t>(limits::inspected_rows_max, result.before() - from),
-                              [&](std::string_view key, std::string_view row) {
-                                const auto number = effect_rows::number_in(key);
-                                auto letter = effect_rows::parse<effect_wire::Letter>(row);
-                                if (number < result.before() && is_selected(repair.of(), letter.to()))
-                                  chosen.emplace_back(number, row.size(), std::move(letter));
-                                return row.size();
-                              });
+  const auto next =
+      scan_page(rows, table.prefix, ordered_key(from),
+                std::min<std::uint64_t>(limits::inspected_rows_max, result.before() - from),
+                [&](std::string_view key, std::string_view row) {
+                  const auto number = effect_rows::number_in(key);
+                  auto letter = effect_rows::parse<effect_wire::Letter>(row);
+                  if (number < result.before() && is_selected(repair.of(), letter.to()) &&
+                      !is_foreign_letter(tables.head(), repair.of().table(), number, letter.to()))
+                    chosen.emplace_back(number, row.size(), std::move(letter));
+                  return row.size();
+                });
   if (next && effect_rows::number_in(*next) < result.before())
     result.set_next(effect_rows::number_in(*next));
   result.set_count(chosen.size());
@@ -184,7 +187,7 @@ effect_wire::Listing list_effects(const store_view& rows, const effect_wire::Ins
     auto letter = effect_rows::parse<effect_wire::Letter>(row);
     if (of.table() == Selection::DEAD_LETTERS)
       letter.set_number(effect_rows::number_in(key));
-    if (is_selected(of, letter.to()))
+    if (is_selected(of, letter.to()) && !is_foreign_letter(head, of.table(), letter.number(), letter.to()))
       *page.add_letters() = std::move(letter);
     return row.size();
   };

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/effects/effect_tables.hpp"
 
+#include "runtime/effects/shard_lineage.hpp"
 #include "runtime/replicated/ordered_keys.hpp"
 #include "runtime/state/store_keys.hpp"
 
@@ -50,7 +51,9 @@ effect_wire::DeadLetters read_dead_letters(const store_view& rows) {
     ENSURE(row, "the first dead letter is missing");
     end = effect_rows::number_in(row->first.substr(effect_rows::dead.size()));
     bytes += row->second.size();
-    *found.add_letters() = effect_rows::parse<effect_wire::Letter>(row->second);
+    auto letter = effect_rows::parse<effect_wire::Letter>(row->second);
+    if (!is_foreign_letter(head, effect_wire::Selection::DEAD_LETTERS, end, letter.to()))
+      *found.add_letters() = std::move(letter);
   }
   std::reverse(found.mutable_letters()->pointer_begin(), found.mutable_letters()->pointer_end());
   return found;
@@ -118,9 +121,13 @@ void effect_tables::erase_timer(const std::string& name_key, const std::string& 
 bool effect_tables::cancel(const effect_wire::Address& owner, std::string_view name) {
   const auto name_key = timer_names_of(owner).append(name);
   const auto position = rows_.get(name_key);
-  if (position)
-    erase_timer(name_key, *position);
-  return position.has_value();
+  if (!position)
+    return false;
+  erase_timer(name_key, *position);
+  const auto table =
+      has_timer_failed(*position) ? effect_wire::Selection::DEAD_LETTERS : effect_wire::Selection::TIMERS;
+  const auto number = std::string_view{*position}.substr(position->size() - sizeof(std::uint64_t));
+  return !is_foreign_letter(head_, table, effect_rows::number_in(number), owner);
 }
 
 void effect_tables::cancel_all(const effect_wire::Address& owner) {

@@ -38,6 +38,7 @@ public:
 
   /// Replaces the timer with the same address and name. \pre `timer` has a name, and is due at its `time_ms`
   void schedule(letter timer);
+  /// Returns whether there was such a timer. One that belongs to another shard is erased too, but does not count.
   bool cancel(const effect_wire::Address& owner, std::string_view name);
   void cancel_all(const effect_wire::Address& owner);
   /// Removes and returns the earliest timer, if it is due and was set while Head::timer_next was below `set_before`.

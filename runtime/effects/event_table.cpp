@@ -2,6 +2,7 @@
 #include "runtime/effects/event_table.hpp"
 
 #include "actors/wording.hpp"
+#include "runtime/effects/shard_lineage.hpp"
 #include "runtime/state/store_keys.hpp"
 
 #include <algorithm>
@@ -31,10 +32,15 @@ void clear_holder(effect_wire::Consumer& consumer) {
   consumer.clear_successor();
 }
 
+/// Of a retry, it is the position of the retried event.
+std::uint64_t first_position_of(const effect_wire::Event& event) {
+  return event.has_retried() ? event.retried().job().position() : event.position();
+}
+
 /// Returns the dead letter for a stored event; nothing if the event is not for this consumer.
-std::optional<effect_wire::Letter> as_dead_letter(std::string_view row, const effect_wire::Consumer& consumer,
+std::optional<effect_wire::Letter> as_dead_letter(const effect_wire::Event& event,
+                                                  const effect_wire::Consumer& consumer,
                                                   const effect_wire::Request::Consume& request) {
-  const auto event = effect_rows::parse<effect_wire::Event>(row);
   auto letter = event.retried();
   if (!event.has_retried()) {
     *letter.mutable_to() = event.from();
@@ -207,20 +213,26 @@ status event_table::update_jobs(effect_wire::Consumer& consumer, const effect_wi
                                 std::uint64_t before) {
   if (request.has_set_aside() && request.done() > before && request.done() == consumer.cursor()) {
     const auto row = rows_.get(effect_rows::key(effect_rows::event, request.done()));
-    auto letter = row ? as_dead_letter(*row, consumer, request) : std::nullopt;
-    if (!letter)
-      return failure{errc::precondition_failed, "The consumer has no event at the position " +
-                                                    std::to_string(request.done()) + " to set aside."};
-    letter->set_reason(request.set_aside().substr(0, set_aside_reason_bytes_max));
-    set_aside_.push_back(std::move(*letter));
+    const auto event = effect_rows::parse<effect_wire::Event>(row.value_or(""));
+    // A worker that took the event before a split reports it to each of the new shards.
+    if (!row || !is_foreign_event(head_, event)) {
+      auto letter = row ? as_dead_letter(event, consumer, request) : std::nullopt;
+      if (!letter)
+        return failure{errc::precondition_failed, "The consumer has no event at the position " +
+                                                      std::to_string(request.done()) + " to set aside."};
+      letter->set_reason(request.set_aside().substr(0, set_aside_reason_bytes_max));
+      set_aside_.push_back(std::move(*letter));
+    }
   }
   const auto last = std::min(consumer.cursor(), consumer.retried_last());
   if (!request.reports_jobs() && before < last)
     rows_.scan(effect_rows::key(effect_rows::event, before + 1),
                effect_rows::key(effect_rows::event, last + 1),
                [&](std::string_view key, std::string_view row) {
-                 auto letter = as_dead_letter(row, consumer, request);
-                 if (letter && key != effect_rows::key(effect_rows::event, letter->job().position())) {
+                 const auto event = effect_rows::parse<effect_wire::Event>(row);
+                 auto letter = as_dead_letter(event, consumer, request);
+                 if (letter && !is_foreign_event(head_, event) &&
+                     key != effect_rows::key(effect_rows::event, letter->job().position())) {
                    letter->set_reason("the worker does not support retried events; upgrade it and retry");
                    set_aside_.push_back(std::move(*letter));
                  }
@@ -370,6 +382,35 @@ std::optional<row_outline> outline_of_actor_event(std::string_view row) {
   return row_outline{{qualified_key(event.from())}, {event.previous(), 0}, {event.position(), 0}};
 }
 
+effect_wire::Event place_of_event(const effect_wire::Event& event) {
+  effect_wire::Event place;
+  place.set_position(event.position());
+  place.set_previous(event.previous());
+  return place;
+}
+
+std::optional<std::string> expand_split_event(std::string_view prefix, std::string_view row,
+                                              const store_view& state, const event_filter&) {
+  prefix.remove_suffix(effect_rows::event.size());
+  const auto head = effect_rows::parse<effect_wire::Head>(
+      state.get(std::string{prefix}.append(effect_rows::head)).value_or(""));
+  if (!head.has_lineage())
+    return std::nullopt;
+  auto event = effect_rows::parse<effect_wire::Event>(row);
+  if (is_foreign_event(head, event))
+    return place_of_event(event).SerializeAsString();
+  *event.mutable_origin() = origin_of_event(head, first_position_of(event));
+  return event.SerializeAsString();
+}
+
+std::string event_id(std::string_view keyspace, std::uint32_t shard, const effect_wire::Event& event) {
+  auto id = std::string{keyspace} + '/' + std::to_string(event.has_origin() ? event.origin().shard() : shard);
+  // Positions come from the clock, so shards with one number before and after a split can give out the same.
+  if (event.origin().shards() != 0)
+    id += "of" + std::to_string(event.origin().shards());
+  return id + '/' + std::to_string(first_position_of(event));
+}
+
 std::string redact_actor_event(std::string_view row, std::span<const access_need> readable) {
   const auto event = effect_rows::parse<effect_wire::Event>(row);
   // An event without a key needs the right to read all of its actor's keys.
@@ -379,10 +420,7 @@ std::string redact_actor_event(std::string_view row, std::span<const access_need
         return range.from <= from && (range.to.empty() || to <= range.to);
       }))
     return std::string{row};
-  effect_wire::Event place;
-  place.set_position(event.position());
-  place.set_previous(event.previous());
-  return place.SerializeAsString();
+  return place_of_event(event).SerializeAsString();
 }
 
 }  // namespace quorate

@@ -92,6 +92,17 @@ private:
 /// The row_outliner for the events of actors. Its keys are those of `qualified_key`.
 [[nodiscard]] std::optional<row_outline> outline_of_actor_event(std::string_view row);
 
+/// Returns an event that has only the place of this one in the stream.
+[[nodiscard]] effect_wire::Event place_of_event(const effect_wire::Event& event);
+
+/// The event_expander of a split keyspace. It adds the origin to the shard's own events, and reduces the others to their place.
+[[nodiscard]] std::optional<std::string> expand_split_event(std::string_view prefix, std::string_view row,
+                                                            const store_view& state, const event_filter&);
+
+/// Returns the ID of an event from the stream of `shard`, unless it is a task. Retries and splits do not change it.
+[[nodiscard]] std::string event_id(std::string_view keyspace, std::uint32_t shard,
+                                   const effect_wire::Event& event);
+
 /// Returns the stored event if its key is readable, and otherwise only its place in the stream.
 [[nodiscard]] std::string redact_actor_event(std::string_view row, std::span<const access_need> readable);
 

@@ -7,8 +7,10 @@
 #include "actors/wording.hpp"
 #include "runtime/effects/effect_admin.hpp"
 #include "runtime/effects/event_table.hpp"
+#include "runtime/effects/shard_lineage.hpp"
 #include "runtime/effects/singleton_leases.hpp"
 #include "runtime/effects/workflow_requests.hpp"
+#include "runtime/machines/actor_split.hpp"
 #include "runtime/replicated/actor_features.hpp"
 #include "runtime/replicated/pool_interface.hpp"
 
@@ -44,6 +46,21 @@ std::uint64_t identity_of(std::uint64_t first, std::uint64_t second, std::uint64
   std::array<char, sizeof words> bytes{};
   std::memcpy(bytes.data(), words.data(), sizeof words);
   return hash_bytes(0, {bytes.data(), bytes.size()});
+}
+
+/// Returns the response to a worker that may mean another shard by this one's number.
+std::optional<machine_answer> check_consumed_shards(const effect_wire::Request::Consume& request,
+                                                    const effect_wire::Head& head, std::uint32_t shards) {
+  if (request.shards() == shards || (request.shards() == 0 && !head.has_lineage()))
+    return std::nullopt;
+  if (!request.has_shards())
+    return machine_answer{errc::precondition_failed,
+                          "The keyspace has been split into " + std::to_string(shards) +
+                              " shards, and this worker does not state their number; upgrade the worker."};
+  effect_wire::Grant grant;
+  grant.set_shards(shards);
+  grant.set_other_shards(true);
+  return machine_answer{errc::ok, grant.SerializeAsString()};
 }
 
 }  // namespace
@@ -138,8 +155,9 @@ actor_batch::command_type actor_batch::describe(std::string_view actor, std::str
     return {enabled};
   const auto is_elsewhere =
       own->keyspace && *own->keyspace != at_.keyspace && state_.level() >= actor_effects_level;
-  return {enabled, actor_features::version_of(state_, actor), own->find(message),
-          is_elsewhere ? own : nullptr, meter_of(own)};
+  const auto feature = actor_features::read(state_, actor);
+  return {enabled,       feature.version,         own->find(message), is_elsewhere ? own : nullptr,
+          meter_of(own), feature.has_foreign_rows};
 }
 
 const actor_batch::command_type& actor_batch::look_up(const actor_envelope& envelope) {
@@ -161,8 +179,11 @@ machine_answer actor_batch::invoke(const command_type& type, const actor_envelop
   command_effects effects{pending_, at_, why};
   machine_answer answer;
   try {
-    answer = run_handler(*type.handler, {envelope.actor, envelope.key, envelope.message, pending_, &pending_,
-                                         type.actor_version, &effects, is_local});
+    handler_call call{envelope.actor, envelope.key,       envelope.message, pending_,
+                      &pending_,      type.actor_version, &effects,         is_local};
+    if (type.has_foreign_rows)
+      call.is_foreign = foreign_row_test(at_.shard, at_.shards, state_);
+    answer = run_handler(*type.handler, call);
     if (answer.code == errc::ok)
       effects.save(answer.body);
   } catch (...) {
@@ -258,6 +279,11 @@ bool actor_batch::tick(std::uint32_t node, std::uint64_t time_ms) {
       tables.head().set_ticker(node);
       tables.save();
       work_.bytes += letter->body().size();
+      // The shard that has its key has inherited it too.
+      if (is_foreign_letter(tables.head(),
+                            of_timers ? effect_wire::Selection::TIMERS : effect_wire::Selection::INBOX,
+                            letter->number(), letter->to()))
+        continue;
       if (auto* meter = meter_of(find_actor(actors_, letter->to().actor())); meter != nullptr && of_timers)
         meter->timer_lateness.add(std::chrono::milliseconds{tables.head().now_ms() - letter->time_ms()});
       run_letter(*letter, time_ms);
@@ -271,7 +297,9 @@ effect_wire::Receipt actor_batch::deliver(const effect_wire::Request::Deliver& r
                                           std::uint64_t time_ms) {
   effect_wire::Receipt receipt;
   receipt.set_shards(at_.shards);
-  if (request.shards() != at_.shards || request.letters().empty() || read_effects_head(state_).paused())
+  if (request.shards() != at_.shards || request.letters().empty())
+    return receipt;
+  if (const auto head = read_effects_head(state_); head.paused() || has_inherited_inbox(head))
     return receipt;
   receipt.set_source(request.letters().rbegin()->source());
   for (const auto& letter : request.letters()) {
@@ -304,6 +332,9 @@ machine_answer actor_batch::consume(const effect_wire::Request::Consume& request
   if (request.name().empty() || request.name().size() > consumer_name_bytes_max)
     return {errc::precondition_failed, "A consumer's name must have 1 to 255 bytes."};
   effect_tables tables{state_};
+  if (state_.level() >= split_actors_level)
+    if (auto refusal = check_consumed_shards(request, tables.head(), at_.shards))
+      return std::move(*refusal);
   tables.advance_time(time_ms);
   event_table events{state_, tables.head()};
   auto result = events.consume(request);

@@ -44,6 +44,7 @@ private:
     const message_handler* handler = nullptr;
     const replicated_actor* placed = nullptr;  ///< set if the actor belongs to another keyspace
     actor_meter* meter = nullptr;
+    bool has_foreign_rows = false;
   };
 
   struct work {

@@ -8,6 +8,7 @@
 #include "runtime/effects/singleton_leases.hpp"
 #include "runtime/effects/workflow_requests.hpp"
 #include "runtime/machines/actor_batch.hpp"
+#include "runtime/machines/actor_split.hpp"
 #include "runtime/replicated/actor_features.hpp"
 
 namespace quorate {
@@ -18,7 +19,8 @@ std::string describe_feature(std::string_view feature, std::uint32_t version, bo
   const auto slash = feature.find_first_of("/@");
   const auto actor = "the actor " + quoted(feature.substr(0, slash));
   if (slash != std::string_view::npos && feature[slash] == '@')
-    return "the keyspace " + quoted(feature.substr(slash + 1)) + " for " + actor;
+    return (feature.find(':') == std::string_view::npos ? "the keyspace " : "the rule ") +
+           quoted(feature.substr(slash + 1)) + " for " + actor;
   if (feature.find("//") != std::string_view::npos)
     return "the internal message " + quoted(feature.substr(slash + 2)) + " of " + actor;
   if (slash == std::string_view::npos)
@@ -110,9 +112,13 @@ machine_answer actor_host::query(std::string_view request, const store_view& vie
     if (auto refusal = check_placement(*actor, {keyspace_, shard_, shards_}, view, actor_lifecycle_level))
       return std::move(*refusal);
   query_effects effects{view};
-  return run_handler(*handler,
-                     {envelope->actor, envelope->key, envelope->message, view, nullptr,
-                      enabled_version(view, actor->name).value_or(actor->version), &effects, false, shard_});
+  const auto feature = actor_features::read(view, actor->name);
+  const auto version = feature.version != 0 ? feature.version : actor->version;
+  handler_call call{envelope->actor, envelope->key, envelope->message, view, nullptr, version, &effects,
+                    false,           shard_};
+  if (feature.has_foreign_rows)
+    call.is_foreign = foreign_row_test(shard_, shards_, view);
+  return run_handler(*handler, call);
 }
 
 std::vector<access_need> actor_host::needs_in_state(const command_view& command, const store_view&) const {
@@ -140,7 +146,7 @@ std::optional<std::vector<access_need>> actor_host::revised_needs_in_state(const
 std::vector<event_rows> actor_host::events() const {
   if (actors_->empty())
     return {};
-  return {{0, std::string{effect_rows::event}}};
+  return {{0, std::string{effect_rows::event}, &expand_split_event, std::string{effect_rows::pruning}}};
 }
 
 partial_access::event_redactor actor_host::redactor_of(service_id) const {
@@ -165,6 +171,24 @@ void actor_host::skip_past(machine_state& state, std::uint64_t floor) const {
 void actor_host::set_shard(std::string_view keyspace, std::uint32_t shard) {
   keyspace_ = keyspace;
   shard_ = shard;
+}
+
+status actor_host::check_split(const store_view& state) const {
+  if (auto missing = check_enabled(state))
+    return failure{errc::precondition_failed, std::move(missing->message)};
+  return check_actor_rows(*actors_, state);
+}
+
+void actor_host::inherit(machine_state& state, std::uint32_t earlier_shards) const {
+  inherit_actor_rows(*actors_, {keyspace_, shard_, shards_}, state, earlier_shards);
+}
+
+bool actor_host::needs_pruning(const store_view& state) const {
+  return has_unpruned_actor_rows(state);
+}
+
+void actor_host::prune(machine_state& state) const {
+  prune_actor_rows({keyspace_, shard_, shards_}, state);
 }
 
 const message_handler* actor_host::find_handler(const actor_envelope& envelope) const {
@@ -230,6 +254,9 @@ feature_set actor_host::features() const {
     own.emplace(actor.name, actor.version);
     if (actor.keyspace)
       own.emplace(actor_features::placement(actor.name, *actor.keyspace), 1);
+    for (const auto& rule : actor.splits)
+      if (auto feature = actor_features::split_rule(actor.name, rule))
+        own.emplace(std::move(*feature), 1);
     for (const auto& handler : actor.handlers)
       if (!handler.is_query || handler.is_asked)
         own.emplace(handler.is_internal || handler.is_query
@@ -242,15 +269,13 @@ feature_set actor_host::features() const {
 
 void actor_host::enable(const feature_set& common, machine_state& state) const {
   for (const auto& [feature, version] : common)
-    if (version > actor_features::version_of(state, feature)) {
+    if (const auto before = actor_features::read(state, feature); version > before.version) {
       // A command has become internal, or the reverse. Earlier releases stop instead, so this needs no feature level.
       const auto other = actor_features::other_form(feature);
       const auto replaced = actor_features::version_of(state, other);
       if (replaced != 0)
         state.erase(std::string{actor_features::rows} + other);
-      std::string row;
-      put_little(row, std::max(version, replaced));
-      state.put(std::string{actor_features::rows} + feature, std::move(row));
+      actor_features::write(state, feature, {std::max(version, replaced), before.has_foreign_rows});
     }
 }
 

@@ -22,6 +22,7 @@ namespace quorate {
 /// Programs may differ in their actors, so each actor and each command type is a program feature: "ACTOR"
 /// with the version of the class, and "ACTOR/MESSAGE" with version 2 if the message has a key and 1
 /// otherwise. "ACTOR//MESSAGE" is an internal message or a query that actors may ask, and "ACTOR@KEYSPACE" binds the actor to a keyspace.
+/// "ACTOR@METHOD:NAME" is a rule of quorate/split.hpp.
 /// Invariant: permissions and the rejection of a command that is not enabled depend only on the command and
 /// the state, never on this program's actors.
 class actor_host final : public state_machine,
@@ -73,6 +74,11 @@ public:
   void skip_past(machine_state& state, std::uint64_t floor) const override;
   void set_shard(std::string_view keyspace, std::uint32_t shard) override;
   void run_in_shard(std::uint32_t shards) override { shards_ = shards; }
+  /// These two use the rules of this program, also those that `state` has not enabled.
+  [[nodiscard]] status check_split(const store_view& state) const override;
+  void inherit(machine_state& state, std::uint32_t earlier_shards) const override;
+  [[nodiscard]] bool needs_pruning(const store_view& state) const override;
+  void prune(machine_state& state) const override;
 
   [[nodiscard]] bool is_built_in() const override { return actors_->empty(); }
   [[nodiscard]] std::optional<std::string> user_query_type(std::string_view request) const override;

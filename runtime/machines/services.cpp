@@ -157,8 +157,10 @@ void services::apply(log_index index, std::span<const command_view> commands, ma
 std::vector<event_rows> services::events() const {
   std::vector<event_rows> out;
   for (const auto& [id, machine] : machines_)
-    for (const auto& rows : machine->events())
-      out.push_back({id, std::string(1, static_cast<char>(id)) + rows.prefix, rows.expand});
+    for (const auto& rows : machine->events()) {
+      const std::string own(1, static_cast<char>(id));
+      out.push_back({id, own + rows.prefix, rows.expand, rows.expand_if.empty() ? "" : own + rows.expand_if});
+    }
   return out;
 }
 

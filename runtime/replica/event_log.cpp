@@ -33,8 +33,10 @@ feed_row event_log::row_of(const store_view& view, std::string_view key, std::st
   if (const auto known = in_use_.find(position); known != in_use_.end())
     if (auto bytes = known->second.lock())
       return {std::move(position), payload{std::move(bytes)}};
-  auto expanded = rows_.expand != nullptr ? rows_.expand(rows_.prefix, stored, machine_view{view}, filter_)
-                                          : std::nullopt;
+  if (!expands_)
+    expands_ =
+        rows_.expand != nullptr && (rows_.expand_if.empty() || machine_view{view}.get(rows_.expand_if));
+  auto expanded = *expands_ ? rows_.expand(rows_.prefix, stored, machine_view{view}, filter_) : std::nullopt;
   auto bytes = std::make_shared<const std::string>(expanded ? std::move(*expanded) : std::string{stored});
   constexpr std::size_t shared_bytes_min = 1'024;
   if (bytes->size() >= shared_bytes_min && !filter_) {

@@ -54,6 +54,7 @@ private:
 
   event_rows rows_;
   event_filter filter_;
+  mutable std::optional<bool> expands_;  ///< known from the first row on; see event_rows::expand_if
   std::string prefix_;
   std::size_t kept_bytes_max_;
   memory_share share_;  ///< of that limit

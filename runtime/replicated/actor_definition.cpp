@@ -2,6 +2,7 @@
 #include "runtime/replicated/actor_definition.hpp"
 
 #include "actors/wording.hpp"
+#include "runtime/replicated/actor_features.hpp"
 
 #include <algorithm>
 
@@ -45,6 +46,9 @@ status check_actor(const replicated_actor& actor) {
     if (actor.find(handler.name) != &handler)
       return fail("has two messages named " + quoted(handler.name) + "; give each type its own message_name");
   }
+  for (const auto& rule : actor.splits)
+    if (std::ranges::count(actor.splits, rule.name, &detail::collection_split::name) > 1)
+      return fail("has two split rules for " + quoted(rule.name) + "; keep one");
   return std::nullopt;
 }
 
@@ -70,6 +74,9 @@ status check_actors(const std::vector<replicated_actor>& actors) {
     name_bytes += actor.name.size();
     for (const auto& handler : actor.handlers)
       name_bytes += actor.name.size() + handler.name.size();
+    for (const auto& rule : actor.splits)
+      if (const auto feature = actor_features::split_rule(actor.name, rule))
+        name_bytes += feature->size();
   }
   if (name_bytes > limits::actor_names_bytes_max)
     return failure{errc::bad_config, "the names of all actors and their messages take " +

@@ -42,7 +42,19 @@ struct workflow_definition;
 
 namespace detail {
 struct inspected_type;
-}
+
+/// How one of an actor's own maps or values is divided among more shards; see quorate/split.hpp.
+struct collection_split {
+  enum class method : std::uint8_t { by_key, copied, first };
+  /// How the keys of a map begin with the key of a message. The numbers are stored. Only the library's own maps are `raw`.
+  enum class key_form : std::uint8_t { string = 0, integer = 1, raw = 2 };
+
+  std::string name;
+  method how = method::by_key;
+  key_form keys = key_form::string;
+};
+
+}  // namespace detail
 
 /// One invocation of a handler.
 struct handler_call {
@@ -56,6 +68,8 @@ struct handler_call {
   handler_effects* effects = nullptr;  ///< time, timers and messages
   bool is_local = false;    ///< a timer or a returned message: `key` is that of the handler which caused it
   std::uint32_t shard = 0;  ///< set for a query
+  /// Set while `rows` has entities or entries of the actor that belong to other shards. It takes a row's key.
+  std::function<bool(std::string_view)> is_foreign = {};
 };
 
 /// One `on` overload of an actor's class.
@@ -87,6 +101,7 @@ struct replicated_actor {
   std::vector<message_handler> handlers = {};
   std::optional<std::string> keyspace = {};  ///< the only one that it runs in; an empty name means group 0
   std::shared_ptr<const workflow_definition> workflow = {};  ///< null unless it is one
+  std::vector<detail::collection_split> splits = {};
 
   /// Returns null if the actor does not handle a message type of this name.
   [[nodiscard]] const message_handler* find(std::string_view message) const;

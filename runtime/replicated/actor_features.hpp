@@ -5,6 +5,7 @@
 
 #include "actors/bytes.hpp"
 #include "actors/program_features.hpp"
+#include "runtime/replicated/actor_definition.hpp"
 
 namespace quorate::actor_features {
 
@@ -42,7 +43,7 @@ inline constexpr std::string_view rows_end = "\x01";
   return found == program.end() ? 0 : found->second;
 }
 
-/// Whether the feature is an actor itself, and not one of its messages or its keyspace.
+/// Whether the feature is an actor itself, and not one of its messages, its keyspace or a split rule.
 [[nodiscard]] inline bool is_actor(std::string_view feature) {
   return feature.find_first_of("/@") == std::string_view::npos;
 }
@@ -51,10 +52,47 @@ inline constexpr std::string_view rows_end = "\x01";
   return std::string{actor}.append("@").append(keyspace);
 }
 
+/// Returns "ACTOR@METHOD:NAME", with each byte of the name that is not plain in hexadecimal. The library's own rules are
+/// the same in all programs, and so are no features.
+[[nodiscard]] inline std::optional<std::string> split_rule(std::string_view actor,
+                                                           const detail::collection_split& rule) {
+  using split = detail::collection_split;
+  if (rule.keys == split::key_form::raw)
+    return std::nullopt;
+  const auto* const other = rule.how == split::method::copied ? "@split_copied:" : "@split_first:";
+  auto feature = std::string{actor}.append(rule.how == split::method::by_key ? "@split_by_key:" : other);
+  constexpr std::string_view digits = "0123456789abcdef";
+  for (const auto c : rule.name)
+    if (const auto byte = static_cast<unsigned char>(c); byte >= ' ' && byte <= '~' && c != '/' && c != '%')
+      feature += c;
+    else
+      feature.append({'%', digits[byte / 16U], digits[byte % 16U]});
+  return feature;
+}
+
+/// The row of an enabled feature.
+struct enabled {
+  std::uint32_t version = 0;      ///< 0: it is not enabled
+  bool has_foreign_rows = false;  ///< of an actor, from a split until the end of pruning
+};
+
+[[nodiscard]] inline enabled read(const store_view& state, std::string_view feature) {
+  const auto row = state.get(std::string{rows}.append(feature));
+  return row ? enabled{byte_reader{*row}.little<std::uint32_t>(), row->size() > sizeof(std::uint32_t)}
+             : enabled{};
+}
+
+inline void write(machine_state& state, std::string_view feature, const enabled& value) {
+  std::string row;
+  put_little(row, value.version);
+  if (value.has_foreign_rows)
+    row += 'f';
+  state.put(std::string{rows}.append(feature), std::move(row));
+}
+
 /// Returns 0 if the feature is not enabled.
 [[nodiscard]] inline std::uint32_t version_of(const store_view& state, std::string_view feature) {
-  const auto row = state.get(std::string{rows}.append(feature));
-  return row ? byte_reader{*row}.little<std::uint32_t>() : 0;
+  return read(state, feature).version;
 }
 
 /// The same for a message that a timer or another actor sends, which may be a command or internal.

@@ -29,20 +29,33 @@ std::string just_before(std::string key) {
 }
 
 std::string entity_prefix(const handler_call& call) {
-  std::string prefix{call.actor};
-  prefix.push_back('\0');
-  prefix.push_back('e');
+  auto prefix = collection::entities_of(call.actor);
   append_key_string(prefix, call.key.value());
   return prefix;
+}
+
+bool is_hidden_from(const handler_call& call, std::string_view row) {
+  return call.is_foreign && call.is_foreign(row);
 }
 
 }  // namespace
 
 collection::collection(const handler_call& call, kind what, std::string_view name)
-    : call_(&call), prefix_(call.actor), name_at_(call.actor.size() + 2) {
-  prefix_.push_back('\0');
-  prefix_.push_back(static_cast<char>(what));
-  append_key_string(prefix_, name);
+    : call_(&call), prefix_(prefix_of(call.actor, what, name)), name_at_(call.actor.size() + 2) {}
+
+std::string collection::prefix_of(std::string_view actor, kind what, std::string_view name) {
+  std::string prefix{actor};
+  prefix.push_back('\0');
+  prefix.push_back(static_cast<char>(what));
+  append_key_string(prefix, name);
+  return prefix;
+}
+
+std::string collection::entities_of(std::string_view actor) {
+  std::string prefix{actor};
+  prefix.push_back('\0');
+  prefix.push_back('e');
+  return prefix;
 }
 
 collection collection::of_entity(const handler_call& call, kind what, std::string_view name) {
@@ -69,11 +82,13 @@ void collection::clear_entity(const handler_call& call) {
 }
 
 std::optional<std::string> collection::first_entity(const handler_call& call, std::string_view from) {
-  const auto all = std::string{call.actor} + '\0' + 'e';
+  const auto all = entities_of(call.actor);
   auto begin = all;
   append_key_string(begin, from);
   std::optional<std::string> found;
   call.rows.scan(begin, after_all_with(all), [&](std::string_view key, std::string_view) {
+    if (is_hidden_from(call, key))
+      return true;
     key.remove_prefix(all.size());
     found = take_key_string(key);
     return false;
@@ -88,7 +103,8 @@ std::string collection::row(std::string_view key) const {
 }
 
 std::optional<std::string> collection::get(std::string_view key) const {
-  return call_->rows.get(joined_key{prefix_, key}.view());
+  const joined_key joined{prefix_, key};
+  return is_hidden_from(*call_, joined.view()) ? std::nullopt : call_->rows.get(joined.view());
 }
 
 collection::entries collection::scan(std::string_view prefix, std::string_view from,
@@ -103,7 +119,8 @@ collection::entries collection::scan(std::string_view prefix, std::string_view f
     return found;
   if (!reverse) {
     call_->rows.scan(begin, end, [&](std::string_view key, std::string_view value) {
-      found.emplace_back(key.substr(prefix_.size()), value);
+      if (!is_hidden_from(*call_, key))
+        found.emplace_back(key.substr(prefix_.size()), value);
       return found.size() < limit;
     });
     return found;
@@ -112,7 +129,7 @@ collection::entries collection::scan(std::string_view prefix, std::string_view f
     auto last = call_->rows.last(begin, upto);
     if (!last)
       break;
-    if (last->first != end)
+    if (last->first != end && !is_hidden_from(*call_, last->first))
       found.emplace_back(last->first.substr(prefix_.size()), std::move(last->second));
     upto = just_before(std::move(last->first));
   }

@@ -13,7 +13,7 @@
 namespace quorate::detail {
 
 /// Maps encoded keys to encoded values. A row's key is the actor's name, a zero byte, the kind, the encoded
-/// name of the collection, and the encoded key.
+/// name of the collection, and the encoded key. Reads skip the rows that handler_call::is_foreign names.
 class collection {
 public:
   enum class kind : char { map = 'm', value = 'v' };
@@ -28,6 +28,10 @@ public:
   /// Returns the lowest key from `from` on for which the call's actor stores anything.
   [[nodiscard]] static std::optional<std::string> first_entity(const handler_call& call,
                                                                std::string_view from);
+
+  /// What the rows of one of an actor's own collections begin with, and what those of all its entities do.
+  [[nodiscard]] static std::string prefix_of(std::string_view actor, kind what, std::string_view name);
+  [[nodiscard]] static std::string entities_of(std::string_view actor);
 
   [[nodiscard]] std::optional<std::string> get(std::string_view key) const;
   /// Returns up to `limit` entries whose keys start with `prefix` and lie in [from, to).

@@ -35,8 +35,7 @@ void append_actor_event(std::string& out, const effect_wire::Event& event, const
     append_number(out += R"(,"attempt":)", std::uint64_t{event.task().ticket().attempt()} + 1);
     append_json_string(out += R"(,"task":)", task_token(event));
   } else {
-    append_json_string(out, group.keyspace + "/" + std::to_string(group.shard) + "/" +
-                                std::to_string(is_retry ? retried.job().position() : event.position()));
+    append_json_string(out, event_id(group.keyspace, group.shard, event));
   }
   append_number(out += R"(,"position":)", event.position());
   append_number(out += R"(,"time_ms":)", is_retry ? retried.time_ms() : event.time_ms());

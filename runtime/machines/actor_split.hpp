@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Divides the rows of replicated actors when their keyspace gets more shards; see actors/shard_aware.hpp.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "runtime/machines/command_effects.hpp"
+
+namespace quorate {
+
+/// Fails with precondition_failed, and names the data that the rules of `actors` cannot divide.
+[[nodiscard]] status check_actor_rows(std::span<const replicated_actor> actors, const store_view& rows);
+
+/// Makes a copy of an earlier shard's rows those of the shard `at`. It stores the rules of `actors`, so that no replica needs
+/// its own program to recognize a foreign row. The shard keeps all marks, consumers and letters of the outbox.
+void inherit_actor_rows(std::span<const replicated_actor> actors, const group_location& at,
+                        machine_state& rows, std::uint32_t earlier_shards);
+
+[[nodiscard]] bool has_unpruned_actor_rows(const store_view& rows);
+/// Examines the next rows, and erases the foreign ones. Of a foreign event, it keeps the position and the time.
+/// Invariant: no foreign row is written behind the place that pruning has reached.
+void prune_actor_rows(const group_location& at, machine_state& rows);
+
+/// Returns the value of handler_call::is_foreign for an actor that has foreign rows.
+[[nodiscard]] std::function<bool(std::string_view)>
+foreign_row_test(std::uint32_t shard, std::uint32_t shards, const store_view& rows);
+
+}  // namespace quorate
