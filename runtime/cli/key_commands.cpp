@@ -2,9 +2,11 @@
 // The subcommands for the key-value store.
 #include "runtime/cli/command.hpp"
 #include "runtime/cli/keys.hpp"
+#include "runtime/cli/keyspace_watch.hpp"
 #include "runtime/cli/output.hpp"
 #include "runtime/cli/verbs.hpp"
 #include "runtime/encoding/base64.hpp"
+#include "runtime/shards/shard_scope.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -96,8 +98,23 @@ int run_txn(const invocation& args) {
 int run_watch(const invocation& args) {
   if (args.has("--key") && args.text("--key").empty())
     throw std::invalid_argument{"the key must not be empty"};
-  watch(args.settings(),
-        {args.text("--key"), args.text("prefix"), args.number("--from"), args.has("--previous")});
+  const auto& c = args.settings();
+  const watch_options wanted{args.text("--key"), args.text("prefix"), args.number("--from"),
+                             args.has("--previous")};
+  const auto may_span_shards =
+      !c.keyspace.empty() && c.shard.empty() && wanted.key.empty() && wanted.from == 0;
+  const auto has_cursor = args.has("--cursor-file") || args.has("--print-cursor");
+  if (has_cursor && !may_span_shards)
+    throw std::invalid_argument{
+        "a cursor covers a whole keyspace: it needs --keyspace, and excludes --shard, --key and --from"};
+  if (args.has("--cursor-file") && (args.text("--cursor-file").empty() || args.has("--print-cursor")))
+    throw std::invalid_argument{"--cursor-file needs a file name, and excludes --print-cursor"};
+  if (args.has("--print-cursor"))
+    print_cursor(c, wanted.prefix);
+  else if (has_cursor || (may_span_shards && !tag_of_prefix(wanted.prefix)))
+    return watch_keyspace(c, wanted, args.text("--cursor-file"));
+  else
+    watch(c, wanted);
   return done;
 }
 
@@ -144,12 +161,15 @@ void add_key_commands(command& root) {
   root.add_data("txn", "Run a transaction, given as the JSON body of POST /txn",
                 R"(quorate txn '{"success":[{"put":{"key":"a","value":"1"}},{"delete":{"key":"b"}}]}')",
                 {text_value("transaction", "JSON, or - for standard input").required()}, run_txn);
-  root.add_data("watch", "Stream changes to keys, one per line", "quorate watch config/",
-                {text_value("prefix", "Watch only keys with this prefix"),
-                 text_value("--key", "Watch only this key"),
-                 number_value("--from", "Start at this revision (default: new changes only)").between(1),
-                 flag("--previous", "Include previous values (with --json)")},
-                run_watch);
+  root.add_data(
+      "watch", "Stream changes to keys, one per line", "quorate watch config/",
+      {text_value("prefix", "Watch only keys with this prefix"), text_value("--key", "Watch only this key"),
+       number_value("--from", "Start at this revision (default: new changes only)").between(1),
+       flag("--previous", "Include previous values (with --json)"),
+       text_value("--cursor-file",
+                  "In a keyspace: resume from this file if it exists, and keep the position in it"),
+       flag("--print-cursor", "In a keyspace: print the current position for --cursor-file, and exit")},
+      run_watch);
   root.add_data("compact", "Discard the key history before a revision", "quorate compact 1000",
                 {number_value("revision", "Oldest revision to retain").required()}, run_compact);
   root.add_data("history", "Show the size of the key history, or set its retention limits",

@@ -164,6 +164,14 @@ void show_history(const common& c, std::uint64_t revisions, std::uint64_t bytes)
   print_fields(c.raw, parse_object(answer.body));
 }
 
+void print_changes(const json& events) {
+  for (const auto& e : events)
+    if (e.contains("entry"))
+      print_record({text_of(e, "type"), text_of(e["entry"], "key"), text_of(e["entry"], "value")});
+    else
+      print_record({text_of(e, "type"), text_of(e, "key")});
+}
+
 void watch(const common& c, const watch_options& o) {
   auto to = c.cluster();
   const auto target = "/watch" + parameters({{"key", o.key},
@@ -189,11 +197,7 @@ void watch(const common& c, const watch_options& o) {
     printed = std::max(printed, received);
     events.erase(events.begin(), events.begin() + static_cast<std::ptrdiff_t>(repeated));
     if (!c.raw) {
-      for (const auto& e : events)
-        if (e.contains("entry"))
-          print_record({text_of(e, "type"), text_of(e["entry"], "key"), text_of(e["entry"], "value")});
-        else
-          print_record({text_of(e, "type"), text_of(e, "key")});
+      print_changes(events);
     } else if (repeated == 0) {
       print_json(data);
     } else if (!events.empty() || !part.value("more", false)) {

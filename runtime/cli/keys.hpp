@@ -26,6 +26,9 @@ struct watch_options {
   bool previous = false;
 };
 
+/// Prints a line for each of a watch's events.
+void print_changes(const nlohmann::json& events);
+
 /// Prints changes as they happen, until it is ended.
 void watch(const common& c, const watch_options& o);
 

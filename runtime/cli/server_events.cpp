@@ -23,8 +23,8 @@ namespace {
 }  // namespace
 
 void follow_events(endpoints& from, const std::string& target, const std::function<void()>& on_connect,
-                   const std::function<void(const std::string& data, std::string& last_id)>& on_event) {
-  std::string last_id;
+                   const std::function<void(const std::string& data, std::string& last_id)>& on_event,
+                   std::string last_id) {
   std::map<std::string, std::string> event;
   const auto reconnect = [&] {
     on_connect();

@@ -14,6 +14,7 @@ namespace quorate::cli {
 /// events without an ID are then repeated. `on_connect` precedes each attempt to connect. Ends only by an
 /// exception: `refused` if no node can continue the stream.
 void follow_events(endpoints& from, const std::string& target, const std::function<void()>& on_connect,
-                   const std::function<void(const std::string& data, std::string& last_id)>& on_event);
+                   const std::function<void(const std::string& data, std::string& last_id)>& on_event,
+                   std::string last_id = {});
 
 }  // namespace quorate::cli

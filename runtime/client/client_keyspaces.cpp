@@ -236,10 +236,10 @@ void client_keyspaces::on(const routes_reply& reply, time_point now) {
     router_.update(reply.routes);
   else
     router_.remove(keyspace);
-  finish_lookup(
-      keyspace, state,
-      {reply.code, reply.why, reply.routes.machine, static_cast<std::uint32_t>(reply.routes.shards.size())},
-      now);
+  finish_lookup(keyspace, state,
+                {reply.code, reply.why, reply.routes.machine,
+                 static_cast<std::uint32_t>(reply.routes.shards.size()), reply.routes.id},
+                now);
 }
 
 void client_keyspaces::finish_lookup(const std::string& keyspace, lookup& state,

@@ -12,6 +12,7 @@ struct keyspace_description {
   std::string why = {};  ///< one sentence if the code is not ok
   std::string machine = {};
   std::uint32_t shards = 0;
+  std::uint64_t id = 0;  ///< unique, also among keyspaces of one name; 0 from a node before version 0.5
 
   /// Prefixes `bytes` with the service if the machine has several.
   [[nodiscard]] payload body_for(service_id service, std::string_view bytes) const {

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/client/kv.hpp"
 
-#include "runtime/machines/kv/change_outline.hpp"
+#include "runtime/client/kv_event_reader.hpp"
 #include "runtime/machines/kv/read_only.hpp"
 #include "runtime/machines/kv/reading.hpp"
-#include "runtime/machines/kv/watching.hpp"
 
 #include <future>
 #include <mutex>
@@ -215,83 +214,20 @@ kv::answer<kvs::msg::Answer> kv::revoke(std::int64_t lease) {
 
 // --- watches -------------------------------------------------------------------------------------
 
-namespace {
-
-/// Makes events of rows.
-struct watching {
-  kvs::key_range range;
-  std::optional<kvs::place> next;
-  kv_watch::callback told;
-  kv_watch::events gathered = {};  ///< of the revision that is being read
-
-  void take(const feed_part& part) {
-    if (ended)
-      return;
-    if (part.code != errc::ok)
-      return end({part.code, std::string{part.why.view()}});
-    auto before = part.begins_before;
-    for (const auto& row : part.rows) {
-      if (row.follows_skipped)
-        kvs::skip_to_row(row.bytes.view(), next);
-      const auto wrong = kvs::read_changes(row.bytes.view(), next, [&](const kvs::change& c) {
-        if (!before)
-          add(c);
-      });
-      before = false;
-      if (wrong)
-        return end(*wrong);
-    }
-  }
-
-private:
-  void add(const kvs::change& c) {
-    const auto entry = kvs::decode_entry(c.now);
-    if (entry && range.contains(c.key)) {
-      auto& event = gathered.list.emplace_back();
-      event.set_type(entry->deleted ? kvs::msg::Event::DELETE : kvs::msg::Event::PUT);
-      *event.mutable_kv() = kvs::past_pair_of(c.key, *entry);
-      if (const auto was = kvs::decode_entry(c.before); was && !was->deleted)
-        *event.mutable_prev_kv() = kvs::past_pair_of(c.key, *was);
-    }
-    if (!c.last)
-      return;
-    gathered.revision = static_cast<std::int64_t>(c.at.main);
-    if (!gathered.list.empty())
-      told(gathered);
-    gathered.list.clear();
-  }
-
-  void end(const failure& why) {
-    ended = true;
-    told({why.code, why.message});
-  }
-
-  bool ended = false;
-};
-
-}  // namespace
-
 kv_watch::kv_watch(client& through, const kvs::msg::Range& range, callback told)
     : kv_watch(kv_transport{through}, range, std::move(told)) {}
 
 kv_watch::kv_watch(const kv_transport& through, const kvs::msg::Range& range, callback told)
     : client_(through.connection()) {
   if (const auto wrong = through.check_one_shard(range)) {
-    told({wrong->code, wrong->message});
+    told({wrong->code, wrong->message + " (kv::watch_all watches all shards)"});
     return;
   }
-  const auto own = std::make_shared<watching>();
+  const auto own = std::make_shared<kv_event_reader>();
   own->range = kvs::key_range::of(range.key(), range.range_end());
   own->told = std::move(told);
   auto from = static_cast<std::uint64_t>(range.revision());
-  kvs::msg::Query probe;
-  // The user may have no access outside the watched range.
-  auto& newest = *probe.mutable_range();
-  newest.set_key(range.key());
-  newest.set_range_end(range.range_end());
-  newest.set_limit(1);
-  newest.set_keys_only(true);
-  newest.set_no_count(true);
+  const auto probe = kv_transport::probe_of(range);
   // In a keyspace, the probe also brings the client's routes up to date before the shard is chosen.
   const auto probes_first = range.revision() <= 0 || through.in_keyspace();
   if (probes_first) {
@@ -328,6 +264,18 @@ std::unique_ptr<kv_watch> kv::watch(const kvs::msg::Range& range, kv_watch::call
 
 std::unique_ptr<kv_watch> kv::watch(std::string_view prefix, kv_watch::callback told) {
   return watch(under(prefix), std::move(told));
+}
+
+kv::answer<keyspace_cursor> kv::cursor(std::string_view prefix) {
+  auto found = transport_.newest_cursor(under(prefix));
+  if (auto* wrong = std::get_if<failure>(&found))
+    return {wrong->code, std::move(wrong->message), {}};
+  return {errc::ok, {}, std::get<keyspace_cursor>(std::move(found))};
+}
+
+std::unique_ptr<keyspace_watch> kv::watch_all(std::string_view prefix, keyspace_watch::callback told,
+                                              keyspace_cursor from) {
+  return std::make_unique<keyspace_watch>(transport_, under(prefix), std::move(told), std::move(from));
 }
 
 }  // namespace quorate

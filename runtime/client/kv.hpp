@@ -25,6 +25,7 @@ public:
     std::string why = {};  ///< one sentence where code is not ok
     std::int64_t revision = 0;
     std::vector<kvs::msg::Event> list = {};
+    std::uint32_t shard = 0;  ///< in which `revision` counts; set only by keyspace_watch
   };
   /// Runs on a thread of the client: see client::follow.
   using callback = std::function<void(const events&)>;
@@ -40,6 +41,30 @@ public:
 private:
   client& client_;
   std::uint64_t stream_ = 0;
+};
+
+/// Follows the changes of a range in all shards of a keyspace, with one stream per shard and no thread of its own.
+/// A shard without a majority is waited for, while the others go on.
+/// Invariant: each change after the first cursor is delivered once, in its shard's order, with the rest of its revision. The cursor
+/// that comes with a call covers exactly that call and the earlier ones.
+class keyspace_watch {
+public:
+  /// Calls never overlap. They run on a thread of the client (see client::follow), except that the first cursor or an early error
+  /// may come before the constructor returns. An empty list only reports the cursor: at the start, and when keys outside the
+  /// range have changed. An error ends the watch of all shards. The cursor is valid during the call.
+  using callback = std::function<void(const kv_watch::events&, const keyspace_cursor&)>;
+
+  /// See kv::watch_all. Waits for the keyspace's description; not from a callback.
+  keyspace_watch(const kv_transport& through, const kvs::msg::Range& range, callback told,
+                 keyspace_cursor from);
+  /// Waits for a running callback, unless it is called from there. No call follows.
+  ~keyspace_watch();
+  keyspace_watch(const keyspace_watch&) = delete;
+  keyspace_watch& operator=(const keyspace_watch&) = delete;
+
+private:
+  class streams;
+  std::shared_ptr<streams> streams_;
 };
 
 /// Requests are those of runtime/machines/kv/kv.proto, filled in; the functions below do it for the usual ones. Each takes a callback,
@@ -110,6 +135,14 @@ public:
   [[nodiscard]] std::unique_ptr<kv_watch> watch(const kvs::msg::Range& range, kv_watch::callback told);
   /// The same for all keys that begin so, from now on.
   [[nodiscard]] std::unique_ptr<kv_watch> watch(std::string_view prefix, kv_watch::callback told);
+  /// The newest revision of every shard of the keyspace. It needs a majority of each, and permission to read `prefix`.
+  /// A list that is read afterwards and a `watch_all` from this cursor together miss no change.
+  [[nodiscard]] answer<keyspace_cursor> cursor(std::string_view prefix);
+  /// Changes of the keys with `prefix` in all shards of the keyspace, as long as the result lives: after `from`, or from now on if
+  /// that is empty. Ends with compacted if a shard no longer has its position, and with no_such_keyspace if the keyspace is dropped
+  /// or `from` belongs to another one. Outside a keyspace and on a single shard, both functions fail with invalid_command.
+  [[nodiscard]] std::unique_ptr<keyspace_watch>
+  watch_all(std::string_view prefix, keyspace_watch::callback told, keyspace_cursor from = {});
   /// All keys that begin so.
   [[nodiscard]] static kvs::msg::Range under(std::string_view prefix);
 

@@ -144,4 +144,48 @@ std::uint64_t kv_transport::follow(const kvs::msg::Range& range, std::uint64_t f
       .follow_key(keyspace.events_of(key_value_service), from, only, std::move(told));
 }
 
+keyspace_client kv_transport::in_shard(const keyspace_description& keyspace, std::uint32_t shard) const {
+  return {connection(),
+          {place_.part().keyspace, shard_selector::scope::shard, shard, keyspace.machine, keyspace.shards}};
+}
+
+kvs::msg::Query kv_transport::probe_of(const kvs::msg::Range& range) {
+  kvs::msg::Query probe;
+  auto& newest = *probe.mutable_range();
+  newest.set_key(range.key());
+  newest.set_range_end(range.range_end());
+  newest.set_limit(1);
+  newest.set_keys_only(true);
+  newest.set_no_count(true);
+  return probe;
+}
+
+std::variant<keyspace_cursor, failure> kv_transport::newest_cursor(const kvs::msg::Range& range) const {
+  if (!in_keyspace() || place_.part().part == shard_selector::scope::shard)
+    return failure{errc::invalid_command,
+                   "a cursor covers a whole keyspace; use kv::watch outside keyspaces and in one shard"};
+  const auto keyspace = place_.describe();
+  if (const auto refusal = refuse_for_kv(place_, keyspace))
+    return failure{refusal->code, std::string{refusal->body.view()}};
+  const auto all =
+      place_.for_machine(keyspace.machine).every_shard().ask({}, kv_request_for(keyspace, probe_of(range)));
+  // The first description may have been that of an earlier keyspace of this name.
+  if (place_.describe().id != keyspace.id)
+    return newest_cursor(range);
+  if (all.code != errc::ok)
+    return failure{all.code, std::string{all.body.view()}};
+  if (keyspace.id == 0)
+    return failure{errc::invalid_command,
+                   "the nodes run a release that cannot watch a whole keyspace; upgrade them"};
+  std::vector<std::int64_t> revisions;
+  kvs::msg::RangeAnswer page;
+  const auto responses = split_responses(all.body.view()).value_or(std::vector<std::string_view>{});
+  for (const auto response : responses)
+    if (page.ParseFromArray(response.data(), static_cast<int>(response.size())))
+      revisions.push_back(page.revision());
+  if (revisions.empty() || revisions.size() != responses.size())
+    return failure{errc::corrupt, "a shard's response cannot be parsed"};
+  return keyspace_cursor{keyspace.id, std::move(revisions)};
+}
+
 }  // namespace quorate

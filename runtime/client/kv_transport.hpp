@@ -4,6 +4,9 @@
 
 #include "runtime/client/keyspace_client.hpp"
 #include "runtime/machines/kv/kv.pb.h"
+#include "runtime/shards/keyspace_cursor.hpp"
+
+#include <variant>
 
 namespace quorate {
 
@@ -25,7 +28,14 @@ public:
   std::uint64_t follow(const kvs::msg::Range& range, std::uint64_t from, client::follower told) const;
   /// Returns cross_shard, with the remedy, if the range has keys in several shards.
   [[nodiscard]] status check_one_shard(const kvs::msg::Range& range) const;
+  /// A cheap query for the newest revision. It stays within `range`, since the user may have no access outside it.
+  [[nodiscard]] static kvs::msg::Query probe_of(const kvs::msg::Range& range);
+  /// Sends that query to every shard, and waits. This also brings the keyspace's description up to date.
+  [[nodiscard]] std::variant<keyspace_cursor, failure> newest_cursor(const kvs::msg::Range& range) const;
+  /// Addresses all of one shard, as long as the keyspace has the machine and the number of shards of `keyspace`.
+  [[nodiscard]] keyspace_client in_shard(const keyspace_description& keyspace, std::uint32_t shard) const;
 
+  [[nodiscard]] const keyspace_client& place() const { return place_; }
   [[nodiscard]] client& connection() const { return place_.connection(); }
   [[nodiscard]] bool in_keyspace() const { return !place_.part().keyspace.empty(); }
 

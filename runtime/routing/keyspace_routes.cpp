@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/routing/keyspace_routes.hpp"
 
+#include "runtime/shards/map_identity.hpp"
+
 #include <algorithm>
 
 namespace quorate {
@@ -38,6 +40,7 @@ keyspace_routes routes_of(const shard_map& map, const keyspace_entry& keyspace) 
   keyspace_routes routes{settings.name(), settings.machine(), map.history(), map.version(),
                          settings.dropping()};
   routes.split_from = settings.split_from();
+  routes.id = identity_of(settings);
   routes.shards.reserve(keyspace.shards.size());
   for (const auto& row : keyspace.shards)
     routes.shards.push_back(route_of(*row));

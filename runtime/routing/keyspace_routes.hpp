@@ -25,6 +25,7 @@ struct keyspace_routes {
   bool dropping = false;
   std::vector<shard_route> shards = {};  ///< by shard number
   std::uint32_t split_from = 0;          ///< see shards::Keyspace
+  std::uint64_t id = 0;                  ///< see identity_of; 0 from an earlier release
   friend bool operator==(const keyspace_routes&, const keyspace_routes&) = default;
 };
 

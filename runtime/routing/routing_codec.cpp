@@ -202,9 +202,9 @@ std::string encode_routing(const shard_replies& message) {
 std::string encode_routing(const routes_reply& message) {
   routing_writer write{wire_size(message)};
   write(message);
-  // It follows the message, where earlier releases ignore it.
-  if (message.routes.split_from != 0)
-    write(message.routes.split_from);
+  // These follow the message, where earlier releases ignore them.
+  if (message.routes.split_from != 0 || message.routes.id != 0)
+    write(message.routes.split_from, message.routes.id);
   return write.take();
 }
 
@@ -230,9 +230,12 @@ bool decode_routing(const payload& bytes, routes_reply& message) {
   if (!read.ok() || read.at_end())
     return read.ok();
   std::uint32_t split_from = 0;
-  read(split_from);
-  if (split_from < message.routes.shards.size())
+  std::uint64_t id = 0;
+  read(split_from, id);
+  if (read.ok() && split_from < message.routes.shards.size()) {
     message.routes.split_from = split_from;
+    message.routes.id = id;
+  }
   return true;
 }
 

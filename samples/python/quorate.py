@@ -29,6 +29,7 @@ import collections
 import contextlib
 import copy
 import dataclasses
+import errno
 import http.client
 import ipaddress
 import json
@@ -47,13 +48,15 @@ import uuid
 from collections.abc import Callable, Coroutine, Generator, Iterable, Iterator, Mapping
 from typing import Any
 
-__all__ = ["Actor", "Cluster", "Event", "Keyspace", "Lock", "LockLost", "Pending", "Pool", "Refused",
-           "RunFailed", "TaskRejected", "UnknownOutcome", "Unreachable", "Workflow"]
+__all__ = ["Actor", "Cluster", "Event", "Keyspace", "KeyspaceWatch", "Lock", "LockLost", "Pending", "Pool",
+           "Refused", "RunFailed", "TaskRejected", "UnknownOutcome", "Unreachable", "Workflow"]
 __version__ = "0.5.0"
 
 _log = logging.getLogger("quorate")
 _FROM_ENVIRONMENT: Any = object()
 _STREAM_SILENCE_SECONDS = 20  # A node writes to an idle stream at least every 15 s.
+_SHARDS_MAX = 1024
+_WATCH_QUEUE_MAX = 64  # The revisions that a watch of a keyspace reads ahead, beside one for each shard.
 _LOCK_CHECK_SECONDS = 0.25
 _LOCK_RETRY_SECONDS = 0.1
 _KEYSPACE_POLL_SECONDS = 0.1
@@ -90,7 +93,7 @@ class Refused(Exception):
 
     def __init__(self, status: int, answer: Mapping[str, Any]) -> None:
         self.status, self.error = status, answer.get("error", "")
-        self.shards: int | None = answer.get("shards")
+        self.shards: int | None = answer.get("shards") if status == 412 else None
         super().__init__(answer.get("message", str(status)))
 
 
@@ -405,7 +408,8 @@ class _Store(abc.ABC):
               key: str | bytes | None = None) -> Iterator[tuple[int, list[Any]]]:
         """Yields (revision, events) for each change from revision `start` on, by default from this call on.
 
-        Watches the keys with `prefix`, or one `key`. In a keyspace, a prefix needs a whole tag or a shard.
+        Watches the keys with `prefix`, or one `key`. In a keyspace, a prefix needs a whole tag or a shard;
+        `watch_all` takes any.
         Each event comes once and in order, across node failures and moves; a very large revision comes in
         several parts. An outage is logged and waited out. Raises Refused if access is denied, the history is
         compacted or the keyspace is dropped, and Unreachable if no node serves the watch in the first place.
@@ -449,6 +453,7 @@ class Cluster(_Store):
         self.patience, self.timeout = patience, timeout
         self.at = 0  # The index of the node to try first.
         self.open: http.client.HTTPConnection | None = None
+        self._stream_socket: Any = None  # Lets another thread interrupt this copy's stream.
         self._streamed = False  # Whether a node has accepted this copy's watch.
         self._waits: dict[object, _Wait] = {}  # The pending ones, by their calls' arguments.
 
@@ -636,14 +641,15 @@ class Cluster(_Store):
                 warned = True
             time.sleep(0.05)
 
-    def _stream(self, path: str, deadline: float = math.inf) -> Generator[dict[str, str], None, None]:
+    def _stream(self, path: str, deadline: float = math.inf,
+                fields: Mapping[str, str] = {}) -> Generator[dict[str, str], None, None]:
         connection = self._connect()
-        socket = connection.sock
-        with self, self._send(connection, "GET", path, None, {}) as response:
+        socket = self._stream_socket = connection.sock
+        with self, self._send(connection, "GET", path, None, fields) as response:
             if response.status != 200:
                 error = _error_in(response.status, response.read())
                 if older := _without_refused_count(path, error):
-                    yield from self._stream(older, deadline)
+                    yield from self._stream(older, deadline, fields)
                     return
                 if response.status < 500 and response.status not in (408, 429):
                     raise Refused(response.status, error)
@@ -789,6 +795,40 @@ class Keyspace(_Store):
         """Returns the settings and the placement, as GET /keyspaces/NAME. Needs the permission `observe`."""
         return dict(self._cluster._json("GET", self._root))
 
+    def cursor(self, prefix: str | bytes = "") -> str:
+        """Returns the current position of all shards. Needs a majority of each, and access to `prefix`.
+
+        A list that is read afterwards and a `watch_all` from this cursor together miss no change.
+        """
+        return self._place_cursor(self._cluster, prefix, None).text()
+
+    def watch_all(self, prefix: str | bytes = "", cursor: str | None = None) -> KeyspaceWatch:
+        """Watches the keys with `prefix` in all shards, after `cursor` or from this call on.
+
+        Raises ValueError for a damaged cursor, and Refused with "no_such_keyspace" for another keyspace's.
+        """
+        return KeyspaceWatch(self, prefix, None if cursor is None else _Cursor.parse(cursor))
+
+    def _place_cursor(self, cluster: Cluster, prefix: str | bytes, cursor: _Cursor | None) -> _Cursor:
+        """Fits `cursor` to the keyspace, or else returns one with the newest revisions."""
+        if self._shard is not None:
+            raise ValueError("a cursor covers a whole keyspace; use watch for one shard")
+        # This refusal describes the keyspace. `describe` would need the permission `observe`.
+        status, _, content = cluster.ask("GET", self._root + "/watch")
+        found = _error_in(status, content)
+        if found.get("error") != "cross_shard":
+            raise Refused(status, found)
+        if "keyspace_id" not in found:
+            message = "the nodes run a release that cannot watch a whole keyspace; upgrade them"
+            raise Refused(400, {"error": "not_spoken", "message": message})
+        if cursor:
+            return cursor.fitted(found["keyspace_id"], found["shards"])
+        newest = _Cursor(found["keyspace_id"], [0] * found["shards"])
+        for shard in range(found["shards"]):
+            path = f"{self._root}/kv?{newest.select(shard, prefix)}&limit=1&keys_only=true"
+            newest.revisions[shard] = cluster._json("GET", path)["revision"]
+        return newest
+
     def shard_of(self, key: str | bytes) -> int:
         """Returns the number of a key's shard. Needs the permission `observe`."""
         return int(self._cluster._json("GET", f"{self._root}?key={_quote(key)}")["shards"][0]["shard"])
@@ -822,6 +862,176 @@ class Keyspace(_Store):
     def _json(self, method: str, path: str, body: bytes | str | None = None,
               fields: Mapping[str, str] = {}) -> Any:
         return self._cluster._json(method, self._target(path), body, fields)
+
+
+@dataclasses.dataclass
+class _Cursor:
+    """A keyspace's ID, and the last delivered revision of each shard. The C++ client has the same text."""
+
+    keyspace_id: str
+    revisions: list[int]
+
+    @classmethod
+    def parse(cls, text: str) -> _Cursor:
+        if parts := re.fullmatch(r"([0-9a-f]{16})-([0-9]{1,19}(?:\.[0-9]{1,19})*)-\w+", text.strip()):
+            cursor = cls(parts[1], [int(revision) for revision in parts[2].split(".")])
+            in_range = all(0 < revision < 2**63 - 1 for revision in cursor.revisions)
+            if in_range and len(cursor.revisions) <= _SHARDS_MAX and cursor.text() == parts[0]:
+                return cursor
+        raise ValueError("the cursor is damaged or incomplete; pass the whole text that a watch has returned")
+
+    def text(self) -> str:
+        text = self.keyspace_id + "-" + ".".join(map(str, self.revisions))
+        checksum = 2166136261  # FNV-1a
+        for byte in text.encode():
+            checksum = (checksum ^ byte) * 16777619 % 2**32
+        return f"{text}-{checksum:08x}"
+
+    def fitted(self, keyspace_id: str, shards: int) -> _Cursor:
+        """Gives each revision to the shard's descendants among `shards`."""
+        remedy = "Take a new cursor, and read the keys again."
+        if keyspace_id != self.keyspace_id:
+            message = f"The cursor belongs to another keyspace, or to an earlier one of this name. {remedy}"
+            raise Refused(404, {"error": "no_such_keyspace", "message": message})
+        descendants, rest = divmod(shards, len(self.revisions))
+        if rest or descendants & (descendants - 1):
+            message = f"The cursor has {len(self.revisions)} shards, but the keyspace has {shards}. {remedy}"
+            raise Refused(410, {"error": "compacted", "message": message})
+        return _Cursor(keyspace_id, [revision for revision in self.revisions for _ in range(descendants)])
+
+    def select(self, shard: int, prefix: str | bytes) -> str:
+        """Returns the parameters that name one shard of exactly this keyspace."""
+        return (f"prefix={_quote(prefix)}&keyspace_id={self.keyspace_id}"
+                f"&shard={shard}&shards={len(self.revisions)}")
+
+
+class _ShardReaders:
+    """Reads each shard's changes into one bounded queue, with a thread and a connection for each shard."""
+
+    def __init__(self, cluster: Cluster, root: str, prefix: str | bytes, cursor: _Cursor) -> None:
+        lock = threading.RLock()
+        self._has_room, self._has_item = threading.Condition(lock), threading.Condition(lock)
+        self._queue: collections.deque[tuple[int, int, list[Any]] | Exception] = collections.deque()
+        self._closed = threading.Event()
+        self._clients = [cluster._copy() for _ in cursor.revisions]
+        try:
+            for shard, own in enumerate(self._clients):
+                own.at = (own.at + shard) % len(own.nodes)
+                path = f"{root}/watch?{cursor.select(shard, prefix)}"
+                threading.Thread(target=self._run, args=(own, path, shard, cursor.revisions[shard]),
+                                 name="quorate-watch", daemon=True).start()
+        except BaseException:
+            self.close()
+            raise
+
+    def close(self) -> None:
+        with self._has_item:
+            self._closed.set()
+            self._has_item.notify_all()
+            self._has_room.notify_all()
+        for own in self._clients:
+            if own._stream_socket:
+                with contextlib.suppress(OSError):
+                    own._stream_socket.shutdown(2)  # SHUT_RDWR
+
+    def take(self) -> tuple[int, int, list[Any]] | Exception:
+        with self._has_item:
+            self._has_item.wait_for(lambda: self._queue or self._closed.is_set())
+            self._has_room.notify()
+            return StopIteration() if self._closed.is_set() else self._queue.popleft()
+
+    def _put(self, item: tuple[int, int, list[Any]] | Exception) -> None:
+        with self._has_room:
+            self._has_room.wait_for(lambda: len(self._queue) < _WATCH_QUEUE_MAX or self._closed.is_set())
+            self._queue.append(item)
+            self._has_item.notify()
+
+    def _run(self, own: Cluster, path: str, shard: int, revision: int) -> None:
+        try:
+            self._follow(own, path, shard, revision)
+        except Exception as failure:
+            self._put(failure)
+
+    def _follow(self, own: Cluster, path: str, shard: int, revision: int) -> None:
+        served_at, warned = time.monotonic(), False
+        while not self._closed.is_set():
+            node, reason = own.nodes[own.at], "the stream ended"
+            parts: list[Any] = []  # Those of a large revision wait, because no cursor points between them.
+            try:
+                with contextlib.closing(own._stream(path, fields={"Last-Event-ID": str(revision)})) as events:
+                    for event in events:
+                        if self._closed.is_set():
+                            return
+                        parts += _stream_data(event).get("events", [])
+                        if (reached := int(event.get("id") or 0)) > revision:
+                            self._put((shard, reached, parts))
+                            revision, parts = reached, []
+                        served_at, warned = time.monotonic(), False
+            except _STREAM_FAILURES as failure:
+                if getattr(failure, "errno", None) == errno.EMFILE:
+                    raise OSError(errno.EMFILE, "a watch needs an open file per shard; raise ulimit -n")
+                reason = _tls_rejection(failure) or str(failure) or type(failure).__name__
+            own._next()
+            if time.monotonic() - served_at > own.patience and not warned and not self._closed.is_set():
+                _log.warning("quorate: the watch of shard %d is interrupted and keeps trying; %s: %s",
+                             shard, node, reason)
+                warned = True
+            self._closed.wait(0.5 if warned else 0.05)
+
+
+class KeyspaceWatch:
+    """Yields (shard, revision, events) for each change in a keyspace, once and in its shard's order.
+
+    An item without events only moves the cursor. A shard without a majority is logged and waited for, while
+    the others go on. Refused ends the watch: access is denied, a shard's history is compacted, or the
+    keyspace is dropped. Close it, or use it in a `with` block; `close` may be called from any thread.
+    """
+
+    def __init__(self, keyspace: Keyspace, prefix: str | bytes, cursor: _Cursor | None) -> None:
+        self._readers: _ShardReaders | None = None
+        self._closed = False
+        self._keyspace, self._prefix = keyspace, prefix
+        self._open(cursor)
+
+    def _open(self, cursor: _Cursor | None) -> None:
+        with self._keyspace._watcher() as own:
+            self._cursor = self._keyspace._place_cursor(own, self._prefix, cursor)
+        self._readers = _ShardReaders(own, self._keyspace._root, self._prefix, self._cursor)
+
+    @property
+    def cursor(self) -> str:
+        """The position after the last item that was yielded. Store it once that item has been processed."""
+        return self._cursor.text()
+
+    def __iter__(self) -> KeyspaceWatch:
+        return self
+
+    def __next__(self) -> tuple[int, int, list[Any]]:
+        while self._readers and not self._closed:
+            item = self._readers.take()
+            if not isinstance(item, Exception):
+                self._cursor.revisions[item[0]] = item[1]
+                return item
+            self._readers.close()
+            if not (isinstance(item, Refused) and item.status == 412):
+                raise item
+            self._open(self._cursor)  # The keyspace has another number of shards now.
+        self.close()
+        raise StopIteration
+
+    def close(self) -> None:
+        self._closed = True
+        if self._readers:
+            self._readers.close()
+
+    def __enter__(self) -> KeyspaceWatch:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def __del__(self) -> None:
+        self.close()
 
 
 def _lease_clock() -> float:

@@ -8,6 +8,7 @@
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <condition_variable>
 #include <fstream>
 #include <mutex>
@@ -41,12 +42,38 @@ public:
         add(event.kv().value());
     };
   }
+  /// Reports "key=value" for each change, and keeps the newest cursor.
+  [[nodiscard]] keyspace_watch::callback of_keyspace_watch() {
+    return [this](const kv_watch::events& events, const keyspace_cursor& cursor) {
+      {
+        const std::lock_guard lock{mutex_};
+        cursor_ = cursor;
+        changed_.notify_all();
+      }
+      if (events.code != errc::ok)
+        add(std::string{to_string(events.code)});
+      for (const auto& event : events.list)
+        add(event.kv().key() + "=" + event.kv().value());
+    };
+  }
+  [[nodiscard]] bool await_cursor(const keyspace_cursor& wanted) {
+    std::unique_lock lock{mutex_};
+    return changed_.wait_for(lock, 60s, [&] { return cursor_ == wanted; });
+  }
 
 private:
+  keyspace_cursor cursor_;
   std::mutex mutex_;
   std::condition_variable changed_;
   std::vector<std::string> lines_;
 };
+
+/// Returns the first line that a watch of all shards reports.
+std::string first_report(kv& store, std::string_view prefix, const keyspace_cursor& from) {
+  reports seen;
+  const auto watch = store.watch_all(prefix, seen.of_keyspace_watch(), from);
+  return seen.await(1).at(0);
+}
 
 }  // namespace
 
@@ -121,6 +148,8 @@ TEST_CASE("a C++ client uses keys, transactions, scans and watches of a keyspace
   CHECK(own.put("{alice}/cart", "1").code == errc::forbidden);
   CHECK(kv{bobs}.put("{bob}/cart", "1").code == errc::forbidden);
   CHECK(ends.await(2).back() == "1");
+  CHECK(first_report(own, "", store.cursor("").value) == "forbidden");
+  CHECK(own.cursor("{bob}/").ok());
   put("/access/users/bob", R"({"roles":[]})");
   CHECK(ends.await(3).back() == "forbidden");
 
@@ -132,6 +161,65 @@ TEST_CASE("a C++ client uses keys, transactions, scans and watches of a keyspace
                             line.find(R"("keyspace":"users")") != std::string::npos);
   }
   CHECK(audited);
+  CHECK(nodes.trouble() == "");
+}
+
+TEST_CASE("a C++ client watches a whole keyspace while a node is killed, and resumes from a cursor") {
+  const testing::certificates certs{testing::cli_program()};
+  testing::process_cluster nodes{{.more_spec = certs.spec(true, "")}};
+  REQUIRE_MESSAGE(certs.start(nodes), nodes.report());
+  const auto send = [&](const std::string& method, const std::string& path, const std::string& body) {
+    const auto response = certs.curl(nodes, 2, path, {"-X", method, "-d", body});
+    REQUIRE_MESSAGE(response.find("\"error\"") == std::string::npos, response);
+  };
+  send("PUT", "/keyspaces/users?timeout_ms=9000", R"({"shards":4})");
+  auto options =
+      client_options::to("processes", "127.0.0.1:" + std::to_string(nodes.peer_port(2)), certs.file("admin"));
+  options.limits.deadline = 60s;
+  reports live;
+  reports resumed;
+  client cluster{options};
+  kv store{cluster.keyspace("users")};
+  const auto start = store.cursor("k").value;
+  REQUIRE(start.shards() == 4);
+  const auto id = start.keyspace_id();
+  const auto watch = store.watch_all("k", live.of_keyspace_watch());
+
+  std::vector<std::string> expected;
+  for (const std::string value : {"1", "2", "3"}) {
+    if (value == "2")
+      nodes.kill9(1);
+    for (const std::string key : {"ka", "kb", "kc", "kd", "ke", "kf", "kg", "kh"}) {
+      REQUIRE(store.put(key, value).ok());
+      REQUIRE(store.put("other" + key, value).ok());
+      expected.push_back(key + "=" + value);
+    }
+  }
+  const auto by_key = [](std::vector<std::string> lines) {
+    std::ranges::stable_sort(lines, {}, [](const std::string& line) { return line.substr(0, 2); });
+    return lines;
+  };
+  const auto newest = store.cursor("k").value;
+  CHECK(live.await_cursor(newest));
+  CHECK(by_key(live.await(0)) == by_key(expected));
+  // All shards began at the same revision, so this is the start as it would have been with two.
+  const keyspace_cursor halved{id, {start.revision(0), start.revision(2)}};
+  const auto again = store.watch_all("k", resumed.of_keyspace_watch(), keyspace_cursor::parse(halved.text()));
+  CHECK(resumed.await_cursor(newest));
+  CHECK(by_key(resumed.await(0)) == by_key(expected));
+
+  const auto shard = shard_of("ka", 4);
+  send("POST", "/keyspaces/users/compact?timeout_ms=9000&shard=" + std::to_string(shard),
+       R"({"revision":)" + std::to_string(newest.revision(shard)) + "}");
+  REQUIRE(store.put("ka", "4").ok());
+  CHECK(first_report(store, "k", newest) == "ka=4");
+  CHECK(first_report(store, "k", keyspace_cursor{id + 1, {1, 1, 1, 1}}) == "no_such_keyspace");
+  CHECK(first_report(store, "k", keyspace_cursor{id, {1'000'000}}) == "compacted");
+  kv outside{cluster};
+  CHECK(first_report(outside, "k", newest) == "invalid_command");
+  CHECK(live.await(expected.size() + 1).back() == "ka=4");
+  send("DELETE", "/keyspaces/users?timeout_ms=9000", "");
+  CHECK(live.await(expected.size() + 2).back() == "no_such_keyspace");
   CHECK(nodes.trouble() == "");
 }
 

@@ -95,7 +95,7 @@ class RunningCluster(CommandLine, unittest.TestCase):
         self.assertEqual(self.lines("watch", 2), ["put\t{w}/a\t1", "delete\t{w}/a"])
         self.assertEqual([line.split("\t")[2] for line in self.lines("log", 2)], ["7", "8"])
         self.assertEqual(len(self.data("log", "--key={}x")), 2)
-        for command in ["watch", "w"], ["log"], ["history"], ["compact", "1"], ["trim", "1"]:
+        for command in ["watch", "w", "--from=2"], ["log"], ["history"], ["compact", "1"], ["trim", "1"]:
             self.fails(1, "--shard=N", "--keyspace=users", *command)
         self.assertIn(["revisions_max", "5000"], self.data("--shard=0", "history", "--revisions=5000"))
         self.assertNotIn(["revisions_max", "5000"], self.plain("history"))

@@ -108,10 +108,12 @@ std::optional<http_answer> refuse_machine(const keyspace_row& row, const shards:
 
 /// `other` names the alternatives to the parameter `shard`.
 http_answer spans_shards(const shards::Keyspace& keyspace, std::string_view other) {
-  return error_answer(http_error::cross_shard, "The request spans the shards of the keyspace " +
-                                                   in_quotes(keyspace.name()) +
-                                                   ", and was not executed. Add " + std::string{other} +
-                                                   shard_parameters_text(keyspace) + ".");
+  return error_answer(http_error::cross_shard,
+                      "The request spans the shards of the keyspace " + in_quotes(keyspace.name()) +
+                          ", and was not executed. Add " + std::string{other} +
+                          shard_parameters_text(keyspace) + ".",
+                      R"("keyspace_id":")" + hexadecimal(identity_of(keyspace)) + R"(","shards":)" +
+                          std::to_string(keyspace.shards()));
 }
 
 /// Parses the key-value command or query that a handler has made.
