@@ -17,6 +17,8 @@ inline constexpr std::string_view node_prefix = "node/";
 inline constexpr std::string_view pool_prefix = "pool/";
 /// The `generation` in a shard's command that was admitted while access control was off.
 inline constexpr std::uint64_t unchecked_generation = UINT64_MAX;
+/// The `generation` in a shard's command whose sender was an administrator when it was admitted.
+inline constexpr std::uint64_t admin_generation = UINT64_MAX - 1;
 
 /// Who has asked, as the node that took the request in knows it. It travels with a command into the log, where it is judged
 /// again when the command is executed (runtime/access/rules.hpp).

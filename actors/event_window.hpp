@@ -12,6 +12,8 @@ struct event_window {
   std::uint64_t next = 0;   ///< the position of the next event
   /// Positions were skipped, as after a restore, and no event has been written since. The rows do not show this gap.
   bool skipped = false;
+  /// Rows that begin before this position were inherited in a split; see event_rows::hide_foreign. Not sent to other nodes.
+  std::uint64_t inherited_end = 0;
 };
 
 }  // namespace quorate

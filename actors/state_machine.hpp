@@ -85,6 +85,10 @@ struct event_rows {
   /// If not empty, `expand` is needed only in a state that has a row with this key. That is checked once, so a group must
   /// have the row from its start or never.
   std::string expand_if = {};
+  /// Returns a stored row with placeholders for the events that a split has given to another shard. Called before `expand`,
+  /// with its arguments, and only for rows before event_window::inherited_end.
+  std::string (*hide_foreign)(std::string_view prefix, std::string_view row,
+                              const store_view& state) = nullptr;
 };
 
 /// Replicated by applying the same commands in the same order everywhere.

@@ -263,7 +263,7 @@ struct entry_reader {
         return failure{errc::compacted, "the log was trimmed to entry " + std::to_string(row.position()) +
                                             " before this subscription reached it"};
       for (const auto& entry : entries_in(row.position(), row.bytes.view())) {
-        if (entry.index >= next && (!key || entry.key == *key))
+        if (entry.index >= next && !entry.value.empty() && (!key || entry.key == *key))
           message.records.push_back(record_of(entry));
         next = std::max(next, entry.index + 1);
       }

@@ -46,11 +46,9 @@ std::string misplaced_option_text(const std::string& option, const std::string& 
   const auto text = option + " does not apply to " + subcommand;
   if (option == "--shard" && subcommand == "keyspace create")
     return text + "; did you mean --shards?";
-  if (subcommand.starts_with("lease ") || subcommand == "lock" || subcommand == "elect")
-    return text + ": leases and locks exist only outside keyspaces";
   if (subcommand.starts_with("snapshot ") || subcommand == "backup create")
     return text + "; use quorate keyspace backup";
-  return text + ": it selects the data of key and log commands and of actor call";
+  return text + ": it selects the data of key, log, lease and lock commands and of actor call";
 }
 
 }  // namespace

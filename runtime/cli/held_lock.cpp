@@ -52,11 +52,20 @@ held_lock::~held_lock() {
     return;
   try {
     endpoints to{settings_.nodes, std::min(left, milliseconds{settings_.timeout_ms}), settings_.who};
-    static_cast<void>(to.ask({"DELETE", "/leases/" + lease_}));
+    static_cast<void>(to.ask({"DELETE", lease_target(lease_)}));
   } catch (const std::exception&) {
     // The lease expires by itself.
     return;
   }
+}
+
+std::string held_lock::key_target(const std::string& query) const {
+  return settings_.scoped(kv(key_) + query);
+}
+
+std::string held_lock::lease_target(const std::string& id) const {
+  const auto path = id.empty() ? std::string{"/leases"} : "/leases/" + percent_encoded(id);
+  return settings_.scoped(path + parameters({{"key", settings_.keyspace.empty() ? "" : key_}}));
 }
 
 void held_lock::acquire(int cancel_descriptor) {
@@ -97,10 +106,11 @@ bool held_lock::renew_or_grant(endpoints& to) {
   const auto began = boot_time();
   const auto renewed =
       !lease_.empty() &&
-      ask_expecting(to, {"PUT", "/leases/" + lease_, {}, {}, false, repetition::harmless}, {200, 404})
+      ask_expecting(to, {"PUT", lease_target(lease_), {}, {}, false, repetition::harmless}, {200, 404})
               .status == 200;
   if (!renewed) {
-    const request grant{"POST", "/leases", R"({"ttl_ms":)" + std::to_string(options_.ttl.count()) + "}"};
+    const request grant{"POST", lease_target({}),
+                        R"({"ttl_ms":)" + std::to_string(options_.ttl.count()) + "}"};
     lease_ = text_of(parse_object(ask_expecting(to, grant, {200}).body), "id");
   }
   renewed_at_ = began;
@@ -115,9 +125,9 @@ bool held_lock::try_to_lead_queue(endpoints& to) {
     }
     // A client whose key was deleted, alone or with its lease, joins the queue again.
     if (is_queued_)
-      is_queued_ = ask_expecting(to, {"GET", kv(key_)}, {200, 404}).status == 200;
+      is_queued_ = ask_expecting(to, {"GET", key_target()}, {200, 404}).status == 200;
     if (!is_queued_) {
-      const request create{"PUT", kv(key_) + "?lease=" + lease_, options_.value, {{"If-None-Match", "*"}}};
+      const request create{"PUT", key_target("?lease=" + lease_), options_.value, {{"If-None-Match", "*"}}};
       is_queued_ = ask_expecting(to, create, {200, 404, 412}).status != 404;
     }
     if (!is_queued_) {
@@ -139,7 +149,7 @@ bool held_lock::try_to_lead_queue(endpoints& to) {
 bool held_lock::try_to_take(endpoints& to) {
   // The key can be this client's already, after a write whose outcome was unknown or whose response was slow.
   for (auto attempts = 0; attempts < 3; ++attempts) {
-    const auto found = ask_expecting(to, {"GET", kv(key_)}, {200, 404});
+    const auto found = ask_expecting(to, {"GET", key_target()}, {200, 404});
     if (found.status == 200 && (lease_.empty() || found.field("x-quorate-lease") != lease_)) {
       predecessor_lease_ = found.field("x-quorate-lease");
       predecessor_seen_ = boot_time();
@@ -147,14 +157,14 @@ bool held_lock::try_to_take(endpoints& to) {
     }
     // If only the key was deleted, its holder is still stopping its program, and revokes the lease afterwards.
     if (!predecessor_lease_.empty() && boot_time() - predecessor_seen_ < predecessor_wait_max &&
-        to.ask({"GET", "/leases/" + percent_encoded(predecessor_lease_)}).status == 200)
+        to.ask({"GET", lease_target(predecessor_lease_)}).status == 200)
       return false;
     const auto began = boot_time();
     const auto renewed = renew_or_grant(to);
     auto token = found.field("x-quorate-create-revision");
     if (found.status == 404 || !renewed) {
       const auto created =
-          ask_expecting(to, {"PUT", kv(key_) + "?lease=" + lease_, options_.value, {{"If-None-Match", "*"}}},
+          ask_expecting(to, {"PUT", key_target("?lease=" + lease_), options_.value, {{"If-None-Match", "*"}}},
                         {200, 404, 412});
       if (created.status == 412)
         return false;
@@ -172,9 +182,10 @@ bool held_lock::try_to_take(endpoints& to) {
 }
 
 std::string held_lock::check_key(endpoints& to) const {
-  const auto found = to.ask({"GET", kv(key_)});
+  const auto found = to.ask({"GET", key_target()});
   if (found.status == 404)
-    return "its key was deleted, or its lease has ended";
+    return error_code_of(found) == "no_such_keyspace" ? "its keyspace was dropped"
+                                                      : "its key was deleted, or its lease has ended";
   if (found.status != 200)
     throw refused{found};
   const auto same =
@@ -200,9 +211,12 @@ void held_lock::keep_renewing() {
       const auto began = boot_time();
       const auto renewing = began >= due();
       if (renewing) {
-        const auto renewal = to->ask({"PUT", "/leases/" + lease_, {}, {}, false, repetition::harmless});
+        const auto renewal = to->ask({"PUT", lease_target(lease_), {}, {}, false, repetition::harmless});
         if (renewal.status == 404)
-          return publish({{}, "its lease was revoked or has expired"});
+          return publish({{},
+                          error_code_of(renewal) == "no_such_keyspace"
+                              ? "its keyspace was dropped"
+                              : "its lease was revoked or has expired"});
         if (renewal.status != 200)
           throw refused{renewal};
       }
@@ -228,8 +242,8 @@ void held_lock::keep_watching() {
       auto first = true;
       follow_events(
           from,
-          "/watch" +
-              parameters({{options_.etcd ? "prefix" : "key", options_.name + (options_.etcd ? "/" : "")}}),
+          settings_.scoped("/watch" + parameters({{options_.etcd ? "prefix" : "key",
+                                                   options_.name + (options_.etcd ? "/" : "")}})),
           [&] { first = true; },
           [&](const std::string& data, std::string&) {
             if (std::exchange(first, false) || !data.empty())

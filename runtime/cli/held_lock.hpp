@@ -42,6 +42,10 @@ public:
   [[nodiscard]] int updates() const { return updated_.descriptor(); }
 
 private:
+  /// The target of the lock's key.
+  [[nodiscard]] std::string key_target(const std::string& query = {}) const;
+  /// The target of a lease for the lock's key, or with an empty ID that of a grant.
+  [[nodiscard]] std::string lease_target(const std::string& id) const;
   /// Returns false if another client holds the key.
   bool try_to_take(endpoints& to);
   /// The same for etcd's locks. The key stays in the queue, and its lease is renewed.

@@ -66,7 +66,7 @@ command all_commands() {
                       "Wait this long for a response; every duration also takes a unit, as in 30s")
            .by_default("5000")
            .between(1, 600'000),
-       text_value("--keyspace", "Use the keys, log or actors of this keyspace"),
+       text_value("--keyspace", "Use the keys, leases, locks, log or actors of this keyspace"),
        number_value("--shard", "Address this whole shard of the keyspace").between(0, 1'023),
        number_value("--shards", "With --shard: the keyspace's number of shards, required if it was split")
            .between(1, 1'024),

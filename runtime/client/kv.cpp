@@ -191,9 +191,20 @@ kvs::msg::TxnAnswer kv::commit(const kvs::msg::Txn& txn) {
   return std::move(*told.value.mutable_txn());
 }
 
-kv::answer<kvs::msg::Answer> kv::grant(std::chrono::milliseconds ttl) {
-  std::random_device random;
+kvs::msg::Command kv::lease_command(std::string_view key) const {
   kvs::msg::Command c;
+  if (transport_.in_keyspace())
+    c.set_lease_key(std::string{key});
+  return c;
+}
+
+kv::answer<kvs::msg::Answer> kv::grant(std::chrono::milliseconds ttl) {
+  return grant(ttl, {});
+}
+
+kv::answer<kvs::msg::Answer> kv::grant(std::chrono::milliseconds ttl, std::string_view key) {
+  std::random_device random;
+  auto c = lease_command(key);
   c.mutable_grant()->set_ttl_ms(ttl.count());
   c.mutable_grant()->set_id(
       static_cast<std::int64_t>((std::uint64_t{random()} << 20 ^ random()) | std::uint64_t{1} << 32));
@@ -201,13 +212,21 @@ kv::answer<kvs::msg::Answer> kv::grant(std::chrono::milliseconds ttl) {
 }
 
 kv::answer<kvs::msg::Answer> kv::keep_alive(std::int64_t lease) {
-  kvs::msg::Command c;
+  return keep_alive(lease, {});
+}
+
+kv::answer<kvs::msg::Answer> kv::keep_alive(std::int64_t lease, std::string_view key) {
+  auto c = lease_command(key);
   c.mutable_keep_alive()->add_ids(lease);
   return execute(c);
 }
 
 kv::answer<kvs::msg::Answer> kv::revoke(std::int64_t lease) {
-  kvs::msg::Command c;
+  return revoke(lease, {});
+}
+
+kv::answer<kvs::msg::Answer> kv::revoke(std::int64_t lease, std::string_view key) {
+  auto c = lease_command(key);
   c.mutable_revoke()->set_id(lease);
   return execute(c);
 }

@@ -95,7 +95,7 @@ public:
   /// `through` outlives it.
   explicit kv(client& through) : transport_(through) {}
   /// The store of a keyspace, or of one of its shards. A transaction, a deletion of a range and a watch need
-  /// keys with one routing key; leases fail with cross_shard. A range over several shards is merged, each at
+  /// keys with one routing key; a lease needs a key. A range over several shards is merged, each at
   /// its own revision.
   explicit kv(keyspace_client keyspace) : transport_(std::move(keyspace)) {}
 
@@ -130,6 +130,11 @@ public:
   /// Once; the answer's ttl_ms is 0 where the lease has ended.
   answer<kvs::msg::Answer> keep_alive(std::int64_t lease);
   answer<kvs::msg::Answer> revoke(std::int64_t lease);
+  /// The same in a keyspace, where a lease holds only keys with the routing key of `key`. That key need not exist, but the user
+  /// must be allowed to write it. Outside keyspaces it is ignored.
+  [[nodiscard]] answer<kvs::msg::Answer> grant(std::chrono::milliseconds ttl, std::string_view key);
+  answer<kvs::msg::Answer> keep_alive(std::int64_t lease, std::string_view key);
+  answer<kvs::msg::Answer> revoke(std::int64_t lease, std::string_view key);
 
   /// Changes of the keys in a range, as long as the result lives: from `range.revision` on, or, where that is 0, from now on.
   [[nodiscard]] std::unique_ptr<kv_watch> watch(const kvs::msg::Range& range, kv_watch::callback told);
@@ -149,6 +154,8 @@ public:
 private:
   /// Has all of the answer, also where only a part was remembered.
   void finish(const std::string& command, const client::answer& a, callback<kvs::msg::Answer> done);
+
+  [[nodiscard]] kvs::msg::Command lease_command(std::string_view key) const;
 
   kv_transport transport_;
 };

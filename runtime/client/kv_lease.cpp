@@ -16,9 +16,9 @@ constexpr auto look_every = 5ms;
 constexpr auto try_every = 50ms;
 
 /// The caller need not wait for the result.
-std::future<kv::answer<kvs::msg::Answer>> send_lease_command(client& through,
+std::future<kv::answer<kvs::msg::Answer>> send_lease_command(const keyspace_client& place,
                                                              const kvs::msg::Command& command) {
-  const auto store = std::make_shared<kv>(through);
+  const auto store = std::make_shared<kv>(place);
   const auto result = std::make_shared<std::promise<kv::answer<kvs::msg::Answer>>>();
   store->execute(command, [store, result](auto response) { result->set_value(std::move(response)); });
   return result->get_future();
@@ -36,16 +36,23 @@ duration kv_lease::now() {
   return std::chrono::seconds{time.tv_sec} + std::chrono::nanoseconds{time.tv_nsec};
 }
 
-kv_lease::kv_lease(client& through, std::chrono::milliseconds ttl, std::int64_t id, duration sent_at)
-    : client_(through), ttl_(ttl), id_(id), until_(sent_at + ttl), renewer_([this] { renew(); }) {}
+kv_lease::kv_lease(keyspace_client place, std::string key, std::chrono::milliseconds ttl, std::int64_t id,
+                   duration sent_at)
+    : place_(std::move(place)), key_(place_.part().keyspace.empty() ? "" : std::move(key)), ttl_(ttl),
+      id_(id), until_(sent_at + ttl), renewer_([this] { renew(); }) {}
 
 kv_lease::kv_lease(client& through, std::chrono::milliseconds ttl)
-    : client_(through), ttl_(std::max(ttl, ttl_min)) {
+    : kv_lease(keyspace_client{through, {}}, {}, ttl) {}
+
+kv_lease::kv_lease(keyspace_client keyspace, std::string key, std::chrono::milliseconds ttl)
+    : place_(std::move(keyspace)), key_(place_.part().keyspace.empty() ? "" : std::move(key)),
+      ttl_(std::max(ttl, ttl_min)) {
+  auto& through = place_.connection();
   // No node was ever reached: waiting for one would hide why.
   through.check();
   for (auto warned = false;;) {
     const auto from = now();
-    const auto granted = kv{through}.grant(ttl_);
+    const auto granted = kv{place_}.grant(ttl_, key_);
     if (granted.ok()) {
       id_ = granted.value.lease().id();
       until_ = from + ttl_;
@@ -63,9 +70,10 @@ kv_lease::kv_lease(client& through, std::chrono::milliseconds ttl)
 void kv_lease::renew() {
   kvs::msg::Command keep_alive;
   keep_alive.mutable_keep_alive()->add_ids(id_);
+  keep_alive.set_lease_key(key_);
   while (!stop_) {
     const auto asked = now();
-    auto pending = send_lease_command(client_, keep_alive);
+    auto pending = send_lease_command(place_, keep_alive);
     // The destructor may be waiting on the thread that would deliver the response.
     while (pending.wait_for(look_every) != std::future_status::ready)
       if (stop_)
@@ -91,7 +99,8 @@ kv_lease::~kv_lease() {
   renewer_.join();
   kvs::msg::Command revoke;
   revoke.mutable_revoke()->set_id(id_);
-  if (const auto pending = send_lease_command(client_, revoke); !client_.on_own_thread())
+  revoke.set_lease_key(key_);
+  if (const auto pending = send_lease_command(place_, revoke); !place_.connection().on_own_thread())
     pending.wait();
 }
 

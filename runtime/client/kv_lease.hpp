@@ -18,6 +18,10 @@ class kv_lease {
 public:
   /// Waits until it is granted. `ttl`: 2 s at the least. `through` outlives it.
   explicit kv_lease(client& through, std::chrono::milliseconds ttl = std::chrono::seconds{5});
+  /// A lease in a keyspace, for the keys that have the routing key of `key`. That key need not exist, but the user must be
+  /// allowed to write it.
+  kv_lease(keyspace_client keyspace, std::string key,
+           std::chrono::milliseconds ttl = std::chrono::seconds{5});
   /// Ends it, and its keys. On the client's thread it does not wait for the response.
   ~kv_lease();
   kv_lease(const kv_lease&) = delete;
@@ -34,7 +38,8 @@ private:
   static constexpr std::chrono::milliseconds ttl_min = std::chrono::seconds{2};
 
   /// Takes over a lease whose grant was sent at `sent_at`.
-  kv_lease(client& through, std::chrono::milliseconds ttl, std::int64_t id, duration sent_at);
+  kv_lease(keyspace_client place, std::string key, std::chrono::milliseconds ttl, std::int64_t id,
+           duration sent_at);
 
   /// Unlike steady_clock, this includes the time for which the machine was suspended.
   [[nodiscard]] static duration now();
@@ -42,7 +47,8 @@ private:
   [[nodiscard]] static bool is_transient(errc code);
   void renew();
 
-  client& client_;
+  keyspace_client place_;  ///< names no keyspace for a lease outside keyspaces
+  std::string key_;        ///< empty outside keyspaces
   std::chrono::milliseconds ttl_;
   std::int64_t id_ = 0;
   std::atomic<duration> until_{};
@@ -77,6 +83,10 @@ public:
   /// rejected or no node was ever reached, and kv_lock_timeout after the timeout.
   kv_lock(client& through, const std::string& key, std::chrono::milliseconds ttl = std::chrono::seconds{5});
   kv_lock(client& through, const std::string& key, kv_lock_options options);
+  /// The same for a key of a keyspace. Only the tokens of one routing key can be compared.
+  kv_lock(const keyspace_client& keyspace, const std::string& key,
+          std::chrono::milliseconds ttl = std::chrono::seconds{5});
+  kv_lock(const keyspace_client& keyspace, const std::string& key, kv_lock_options options);
   /// Releases the lock. Never affects a later holder.
   ~kv_lock();
   kv_lock(const kv_lock&) = delete;
@@ -95,7 +105,7 @@ private:
   struct state;
 
   /// Sets `lease_` on success. Returns no failure if another client holds the key.
-  [[nodiscard]] status try_acquire(client& through);
+  [[nodiscard]] status try_acquire(const keyspace_client& place);
   /// How long the lock is still safe. Records the loss when that reaches zero. \pre the state's mutex is held
   [[nodiscard]] duration validity() const;
   void check_key();

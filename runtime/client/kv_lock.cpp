@@ -44,13 +44,20 @@ kv_lock::kv_lock(client& through, const std::string& key, std::chrono::milliseco
     : kv_lock(through, key, kv_lock_options{.ttl = ttl}) {}
 
 kv_lock::kv_lock(client& through, const std::string& key, kv_lock_options options)
-    : store_(through), key_(key), options_(std::move(options)), state_(std::make_shared<state>()) {
+    : kv_lock(keyspace_client{through, {}}, key, std::move(options)) {}
+
+kv_lock::kv_lock(const keyspace_client& keyspace, const std::string& key, std::chrono::milliseconds ttl)
+    : kv_lock(keyspace, key, kv_lock_options{.ttl = ttl}) {}
+
+kv_lock::kv_lock(const keyspace_client& keyspace, const std::string& key, kv_lock_options options)
+    : store_(keyspace), key_(key), options_(std::move(options)), state_(std::make_shared<state>()) {
+  auto& through = keyspace.connection();
   options_.ttl = std::max(options_.ttl, kv_lease::ttl_min);
   const auto began = kv_lease::now();
   if (!options_.timeout)
     through.check();
   for (auto warned = false;; std::this_thread::sleep_for(lock_retry_interval)) {
-    const auto failed = try_acquire(through);
+    const auto failed = try_acquire(keyspace);
     if (lease_)
       break;
     if (failed && !kv_lease::is_transient(failed->code) && failed->code != errc::no_such_lease)
@@ -65,7 +72,7 @@ kv_lock::kv_lock(client& through, const std::string& key, kv_lock_options option
   monitor_ = std::thread{[this] { monitor(); }};
 }
 
-status kv_lock::try_acquire(client& through) {
+status kv_lock::try_acquire(const keyspace_client& place) {
   // Waiting costs the cluster only reads.
   const auto current = store_.read(lock_key_query(key_));
   if (!current.ok())
@@ -73,11 +80,12 @@ status kv_lock::try_acquire(client& through) {
   if (current.value.entries_size() > 0)
     return std::nullopt;
   const auto sent_at = kv_lease::now();
-  const auto granted = store_.grant(options_.ttl);
+  const auto granted = store_.grant(options_.ttl, key_);
   if (!granted.ok())
     return failure{granted.code, granted.why};
   // Destroying the lease also undoes a put whose outcome is unknown.
-  std::unique_ptr<kv_lease> lease{new kv_lease{through, options_.ttl, granted.value.lease().id(), sent_at}};
+  std::unique_ptr<kv_lease> lease{
+      new kv_lease{place, key_, options_.ttl, granted.value.lease().id(), sent_at}};
   const auto taken = store_.txn(kv_txn{}.absent(key_).put(key_, options_.value, lease->id()));
   if (!taken.ok())
     return failure{taken.code, taken.why};
@@ -112,7 +120,7 @@ std::string kv_lock::loss() const {
 
 bool kv_lock::wait_lost(std::chrono::milliseconds timeout) const {
   if (timeout.count() > 0)
-    lease_->client_.check_may_block();
+    lease_->place_.connection().check_may_block();
   std::unique_lock lock{state_->mutex};
   // Longer times overflow the clock.
   return state_->changed.wait_for(lock, std::min<std::chrono::milliseconds>(timeout, std::chrono::years{100}),

@@ -5,6 +5,7 @@
 #include "runtime/machines/kv/change_outline.hpp"
 #include "runtime/machines/kv/needs.hpp"
 #include "runtime/machines/kv/range_merge.hpp"
+#include "runtime/machines/kv/tagged_leases.hpp"
 #include "runtime/shards/shard_scope.hpp"
 
 #include <algorithm>
@@ -20,6 +21,11 @@ std::string routing_key_in(const Message& message) {
   const auto first = std::ranges::find_if(
       needs, [](const access_need& need) { return need.to.empty() || need.from < need.to; });
   return std::string{first == needs.end() ? std::string_view{} : routing_key(first->from)};
+}
+
+std::string routing_key_of_command(const kvs::msg::Command& command) {
+  return kvs::is_lease_command(command) ? std::string{routing_key(command.lease_key())}
+                                        : routing_key_in(command);
 }
 
 kvs::msg::Query query_of_range(const kvs::msg::Range& range) {
@@ -87,7 +93,7 @@ void kv_transport::submit(const kvs::msg::Command& command, client::callback don
     connection().submit({}, to_service(key_value_service, command.SerializeAsString()), std::move(done));
     return;
   }
-  place_.describe([place = place_, key = routing_key_in(command), bytes = command.SerializeAsString(),
+  place_.describe([place = place_, key = routing_key_of_command(command), bytes = command.SerializeAsString(),
                    done = std::move(done)](const keyspace_description& keyspace) {
     if (const auto refusal = refuse_for_kv(place, keyspace))
       done(*refusal);
@@ -104,7 +110,7 @@ client::answer kv_transport::settle(const kvs::msg::Command& command) const {
   if (auto refusal = refuse_for_kv(place_, keyspace))
     return std::move(*refusal);
   return place_.for_machine(keyspace.machine)
-      .settle(routing_key_in(command), keyspace.body_for(key_value_service, bytes));
+      .settle(routing_key_of_command(command), keyspace.body_for(key_value_service, bytes));
 }
 
 void kv_transport::query(const kvs::msg::Query& query, client::callback done) const {

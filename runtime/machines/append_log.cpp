@@ -2,8 +2,12 @@
 #include "runtime/machines/append_log.hpp"
 
 #include "actors/bytes.hpp"
+#include "actors/ensure.hpp"
 #include "actors/limits.hpp"
 #include "runtime/machines/append_log_format.hpp"
+#include "runtime/shards/shard_scope.hpp"
+
+#include <utility>
 
 namespace quorate {
 
@@ -13,6 +17,22 @@ constexpr std::string_view count_key = "count";
 constexpr std::string_view first_key = "first";
 constexpr std::string_view record_prefix = "e";
 constexpr std::string_view record_end = "f";
+
+// The work of one step of pruning. Changing these numbers needs a new feature level.
+constexpr std::size_t pruned_records_max = 2'048;
+constexpr std::size_t pruned_record_bytes_max = 1U << 20;
+
+/// What a shard has inherited in a split. It follows the index in the row "first", so that reading it costs no lookup.
+struct log_split {
+  std::uint32_t shard = 0;
+  std::uint32_t shards = 0;  ///< 0, and nothing is stored: the log was never split
+  std::uint64_t end = 0;     ///< the entries before this index were inherited
+  std::uint64_t pruned = 0;  ///< the records before this index have placeholders for their foreign entries
+
+  [[nodiscard]] bool is_foreign(const log_entry& entry) const {
+    return entry.index < end && (entry.value.empty() || shard_of(entry.key, shards) != shard);
+  }
+};
 
 std::string record_key(std::uint64_t first) {
   return std::string{record_prefix} + ordered_key(first);
@@ -82,6 +102,26 @@ public:
     return entry;
   }
 
+  /// The record with a placeholder for each foreign entry. Nothing if that changes nothing, or if it is damaged.
+  [[nodiscard]] std::optional<std::string> without_foreign(const log_split& split) const {
+    std::vector<command_view> entries(count_);
+    std::vector<const command_view*> all;
+    auto changed = false;
+    for (auto& kept : entries) {
+      const auto entry = at(first_ + all.size());
+      if (!entry)
+        return std::nullopt;
+      all.push_back(&kept);
+      if (split.is_foreign(*entry)) {
+        changed = changed || !entry->value.empty();
+        continue;
+      }
+      kept.key = entry->key;
+      kept.body = entry->value;
+    }
+    return changed ? std::optional{encode(all)} : std::nullopt;
+  }
+
 private:
   static std::size_t entry_bytes(const command_view& entry) {
     return 4 + entry.key.size() + entry.body.size();
@@ -99,8 +139,8 @@ private:
 /// Gathers one page while the records are walked over.
 class page_search {
 public:
-  page_search(const log_query& wanted, std::uint64_t first, std::uint64_t end)
-      : wanted_(wanted), first_(first), next_(wanted.from), end_(end) {}
+  page_search(const log_query& wanted, std::uint64_t first, std::uint64_t end, const log_split& split)
+      : wanted_(wanted), split_(split), first_(first), next_(wanted.from), end_(end) {}
 
   /// Looks at one record; false when there is nothing more to do.
   bool look_at(const record& r) {
@@ -114,7 +154,7 @@ public:
         damaged_ = true;
         return false;
       }
-      if (!wanted_.key || entry->key == *wanted_.key) {
+      if ((!wanted_.key || entry->key == *wanted_.key) && !split_.is_foreign(*entry)) {
         // The first entry always goes in, so that no entry can stop a reader for ever.
         if (page_.entries() > 0 && !page_.fits(*entry))
           return false;
@@ -159,6 +199,7 @@ private:
   }
 
   const log_query& wanted_;
+  log_split split_;
   log_page_writer page_;
   std::uint64_t first_;
   std::uint64_t next_;
@@ -171,19 +212,48 @@ private:
 struct log_ends {
   std::uint64_t first = 0;
   std::uint64_t count = 0;
+  log_split split = {};
 };
+
+std::string encode_first_row(std::uint64_t first, const log_split& split) {
+  auto row = encode_index(first);
+  if (split.shards != 0)
+    put_little(row, split.shard, split.shards, split.end, split.pruned);
+  return row;
+}
+
+/// Leaves `count` at 0. Nothing if the row is damaged.
+std::optional<log_ends> decode_first_row(std::string_view row) {
+  byte_reader in{row};
+  log_ends ends{in.little<std::uint64_t>()};
+  if (in.ok() && !in.at_end()) {
+    ends.split = {in.little<std::uint32_t>(), in.little<std::uint32_t>(), in.little<std::uint64_t>(),
+                  in.little<std::uint64_t>()};
+    if (ends.split.shard >= ends.split.shards)
+      return std::nullopt;
+  }
+  return in.ok() && in.at_end() ? std::optional{ends} : std::nullopt;
+}
 
 /// Nothing where the store's records of them are damaged.
 std::optional<log_ends> ends_of(const store_view& rows) {
-  const auto read = [&](std::string_view key) -> std::optional<std::uint64_t> {
-    const auto saved = rows.get(key);
-    return saved ? decode_index(*saved) : 0;
-  };
-  const auto first = read(first_key);
-  const auto count = read(count_key);
-  if (!first || !count || *first > *count)
+  const auto first_row = rows.get(first_key);
+  const auto count_row = rows.get(count_key);
+  auto ends = first_row ? decode_first_row(*first_row) : log_ends{};
+  const auto count = count_row ? decode_index(*count_row) : 0;
+  if (!ends || !count || ends->first > *count)
     return std::nullopt;
-  return log_ends{*first, *count};
+  ends->count = *count;
+  return ends;
+}
+
+/// The log's event_rows::hide_foreign.
+std::string hide_foreign_entries(std::string_view prefix, std::string_view row, const store_view& rows) {
+  const auto first_row =
+      rows.get(std::string{prefix.substr(0, prefix.rfind(record_prefix))}.append(first_key));
+  const auto ends = first_row ? decode_first_row(*first_row) : std::nullopt;
+  // Every index of an inherited record lies before the split, so its true one is not needed.
+  return (ends ? record{0, row}.without_foreign(ends->split) : std::nullopt).value_or(std::string{row});
 }
 
 const machine_answer damaged_ends{errc::corrupt, "The log's count is damaged in the store."};
@@ -253,20 +323,63 @@ void append_log::apply(log_index /*index*/, std::span<const command_view> comman
   }
   if (first == ends->first)
     return;
-  state.put(std::string{first_key}, encode_index(first));
+  state.put(std::string{first_key}, encode_first_row(first, ends->split));
   // The newest record stays in any case: it tells those who follow the log that they have missed something.
   if (auto holds = state.last(record_prefix, record_key(first)))
     state.erase_range(record_key(0), std::move(holds->first));
 }
 
+status append_log::check_split(const store_view& state) const {
+  return ends_of(state) ? status{} : failure{errc::corrupt, "the count of its log is damaged"};
+}
+
+void append_log::inherit(machine_state& state, std::uint32_t earlier_shards) const {
+  const auto ends = ends_of(state);
+  ENSURE(ends && earlier_shards < shards_ && shard_ < shards_, "a split must add shards to an intact log");
+  if (ends->count > 0)
+    state.put(std::string{first_key}, encode_first_row(ends->first, {shard_, shards_, ends->count, 0}));
+}
+
+bool append_log::needs_pruning(const store_view& state) const {
+  const auto ends = ends_of(state);
+  return ends && ends->split.pruned < ends->split.end;
+}
+
+void append_log::prune(machine_state& state) const {
+  const auto ends = ends_of(state);
+  if (!ends || ends->split.pruned >= ends->split.end)
+    return;
+  auto split = ends->split;
+  const auto from = record_key(std::exchange(split.pruned, split.end));
+  std::vector<std::pair<std::string, std::string>> rewritten;
+  std::size_t records = 0;
+  std::size_t bytes = 0;
+  state.scan(from, record_key(split.end), [&](std::string_view key, std::string_view row) {
+    const auto first = first_of(key);
+    if (!first)
+      return true;
+    if (records++ == pruned_records_max || bytes >= pruned_record_bytes_max) {
+      split.pruned = *first;
+      return false;
+    }
+    bytes += row.size();
+    if (auto own = record{*first, row}.without_foreign(split))
+      rewritten.emplace_back(key, std::move(*own));
+    return true;
+  });
+  for (auto& [key, row] : rewritten)
+    state.put(std::move(key), std::move(row));
+  state.put(std::string{first_key}, encode_first_row(ends->first, split));
+}
+
 std::vector<event_rows> append_log::events() const {
-  return {{0, std::string{record_prefix}}};
+  return {{.prefix = std::string{record_prefix}, .hide_foreign = hide_foreign_entries}};
 }
 
 std::optional<event_window> append_log::retained_events(service_id /*service*/,
                                                         const store_view& state) const {
   const auto ends = ends_of(state);
-  return ends ? std::optional{event_window{ends->first, ends->count}} : std::nullopt;
+  return ends ? std::optional{event_window{ends->first, ends->count, false, ends->split.end}} : std::nullopt;
 }
 
 std::vector<log_entry> entries_in(std::uint64_t first, std::string_view bytes) {
@@ -293,7 +406,7 @@ machine_answer append_log::query(std::string_view request, const store_view& vie
   // A reader that stands beyond the end, of a node that is behind, goes on where there will be something to read.
   if (wanted->from >= ends->count)
     return {errc::ok, log_page_writer{}.finish(ends->first, ends->count, ends->count)};
-  page_search search{*wanted, ends->first, ends->count};
+  page_search search{*wanted, ends->first, ends->count, ends->split};
 
   // The record that `from` lies in is the last one that begins at or before it.
   if (const auto begin = view.last(record_prefix, record_key(wanted->from)))

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/machine_extensions.hpp"
+#include "actors/shard_aware.hpp"
 #include "actors/state_machine.hpp"
 
 namespace quorate {
@@ -14,7 +15,9 @@ namespace quorate {
 ///
 /// In the store: "count" (how many entries there have been), "first" (the first that is kept), and one record per batch under "e" and the big-endian
 /// index of its first entry. Memory does not grow with the log.
-class append_log : public state_machine, public machine_extensions {
+///
+/// A shard that a split has created continues at its parent's index, with gaps where the entries of other shards were.
+class append_log : public state_machine, public machine_extensions, public shard_aware {
 public:
   [[nodiscard]] std::string_view name() const override { return "append_log"; }
   [[nodiscard]] bool is_built_in() const override { return true; }
@@ -36,6 +39,19 @@ public:
   [[nodiscard]] std::vector<access_need> needs(const command_view& command) const override;
   /// The same for reading with a key, and without one.
   [[nodiscard]] std::vector<access_need> needs_to_ask(std::string_view request) const override;
+
+  void run_in_shard(std::uint32_t shards) override { shards_ = shards; }
+  void set_shard(std::string_view /*keyspace*/, std::uint32_t shard) override { shard_ = shard; }
+  [[nodiscard]] status check_split(const store_view& state) const override;
+  /// An entry follows its key. One without a key has the empty key, whose shard also takes new ones.
+  void inherit(machine_state& state, std::uint32_t earlier_shards) const override;
+  [[nodiscard]] bool needs_pruning(const store_view& state) const override;
+  /// Replaces foreign entries by placeholders, which a trim erases.
+  void prune(machine_state& state) const override;
+
+private:
+  std::uint32_t shard_ = 0;
+  std::uint32_t shards_ = 0;
 };
 
 }  // namespace quorate

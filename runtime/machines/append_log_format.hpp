@@ -71,7 +71,8 @@ private:
   std::uint32_t entries_ = 0;
 };
 
-/// The entries in one of the log's event rows, pointing into it; those that are damaged are left out.
+/// The entries in one of the log's event rows, pointing into it; those that are damaged are left out. An entry
+/// without a value is the placeholder of one that a split has given to another shard, and must not be delivered.
 [[nodiscard]] std::vector<log_entry> entries_in(std::uint64_t first, std::string_view bytes);
 
 /// The key of the command that forgets all entries before this one. It has no value, as no entry has; its answer is the index of the

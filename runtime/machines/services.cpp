@@ -160,6 +160,7 @@ std::vector<event_rows> services::events() const {
     for (const auto& rows : machine->events()) {
       const std::string own(1, static_cast<char>(id));
       out.push_back({id, own + rows.prefix, rows.expand, rows.expand_if.empty() ? "" : own + rows.expand_if});
+      out.back().hide_foreign = rows.hide_foreign;
     }
   return out;
 }

@@ -18,6 +18,7 @@ event_log::event_log(const event_rows& rows, std::size_t kept_bytes_max, memory_
 event_log event_log::filtered(const store_view& view, event_filter filter) const {
   event_log log{rows_, kept_bytes_max_, share_};
   log.filter_ = std::move(filter);
+  log.inherited_end_ = inherited_end_;
   log.begin_at_end(view);
   return log;
 }
@@ -33,6 +34,12 @@ feed_row event_log::row_of(const store_view& view, std::string_view key, std::st
   if (const auto known = in_use_.find(position); known != in_use_.end())
     if (auto bytes = known->second.lock())
       return {std::move(position), payload{std::move(bytes)}};
+  std::string own;
+  if (inherited_end_ != 0 && rows_.hide_foreign != nullptr &&
+      byte_reader{key}.big<std::uint64_t>() < inherited_end_) {
+    own = rows_.hide_foreign(rows_.prefix, stored, machine_view{view});
+    stored = own;
+  }
   if (!expands_)
     expands_ =
         rows_.expand != nullptr && (rows_.expand_if.empty() || machine_view{view}.get(rows_.expand_if));

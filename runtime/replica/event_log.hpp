@@ -30,6 +30,9 @@ public:
   /// Returns a log of the same rows that begins at the end of `view`, and expands only what `filter` asks for.
   [[nodiscard]] event_log filtered(const store_view& view, event_filter filter) const;
 
+  /// See event_window::inherited_end.
+  void set_inherited_end(std::uint64_t position) { inherited_end_ = position; }
+
   /// Whoever follows now begins at the newest row, or reads from the state.
   void begin_at_end(const store_view& view);
   /// The state has come on to this view.
@@ -54,6 +57,7 @@ private:
 
   event_rows rows_;
   event_filter filter_;
+  std::uint64_t inherited_end_ = 0;
   mutable std::optional<bool> expands_;  ///< known from the first row on; see event_rows::expand_if
   std::string prefix_;
   std::size_t kept_bytes_max_;

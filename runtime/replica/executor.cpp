@@ -467,10 +467,10 @@ std::optional<outcome> executor::take_machine_command(open_batch& batch, std::si
     batch.keys.insert(c.idempotency);
   batch.add_fresh(position);
   auto& who = batch.fresh.back().who;
-  who.is_admin = is_admin;
+  who.is_admin = is_admin || (is_shard_ && who.generation == admin_generation);
   who.is_checked =
       is_shard_ ? !who.name.empty() && who.generation != unchecked_generation : access_->judged();
-  if (who.generation == unchecked_generation)
+  if (who.generation == unchecked_generation || who.generation == admin_generation)
     who.generation = 0;
   if (!checks_owners())
     who = {};

@@ -154,11 +154,12 @@ void feed::read_state(const state_moved& msg) {
   // The backlog is needed only if events that were not read yet may have been erased.
   auto overtaken = false;
   if (source_)
-    for (const auto& [service, rows] : events_) {
+    for (auto& [service, rows] : events_) {
       auto& window = windows_[service];
       const auto unread = view_ && window ? window->next : UINT64_MAX;
       window = machine_extensions::of(*source_).retained_events(service, machine_view{*msg.view});
       overtaken = overtaken || (window && window->first > unread);
+      rows.set_inherited_end(window ? window->inherited_end : 0);
     }
   view_ = msg.view;
   view_rules_ = rules_.of(*view_);

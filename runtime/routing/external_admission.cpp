@@ -84,6 +84,8 @@ void external_admission::admit_commands(shard_step& step) {
     } else if (const auto parts = split_scope(c.body.view()); verdict.code == errc::ok && parts) {
       const command_view view{c.id, c.done_below, c.kind, c.key, parts->body, c.idempotency, c.who};
       verdict = admission_.admit_command(view, {step.keyspace, step.shard, parts->scope}, step.now);
+      if (admission_.marks_admin(c.who))
+        c.who.generation = admin_generation;
       own.frees_space = step.disks_full && admission_.command_frees_space(step.keyspace.machine, view);
     } else if (verdict.code == errc::ok) {
       verdict = missing_scope_verdict();

@@ -205,6 +205,11 @@ bool keyspace_admission::frees_space(const client_request& request) {
          command_frees_space(keyspace->settings.machine(), command_of_request(request));
 }
 
+bool keyspace_admission::marks_admin(const principal& who) const {
+  return view_ && view_->rules->judged() && view_->record->level() >= pools_level &&
+         view_->rules->is_admin(who);
+}
+
 std::string keyspace_admission::why_unknown(std::string_view keyspace) const {
   if (!view_ || view_->record->level() >= shards_level)
     return routing_policy::why_unknown(keyspace);

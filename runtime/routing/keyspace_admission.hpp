@@ -63,6 +63,7 @@ public:
   [[nodiscard]] verdict admit_stream(const feed_subscribe& request, const keyspace_routes& keyspace,
                                      time_point now) override;
   [[nodiscard]] bool frees_space(const client_request& request) override;
+  [[nodiscard]] bool marks_admin(const principal& who) const override;
   [[nodiscard]] std::string why_unknown(std::string_view keyspace) const override;
 
 private:

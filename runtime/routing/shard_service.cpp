@@ -3,6 +3,7 @@
 
 #include "runtime/messages/lag_errors.hpp"
 #include "runtime/messages/query_notice.hpp"
+#include "runtime/routing/lease_upkeep.hpp"
 
 #include "runtime/shards/shard_room.hpp"
 
@@ -251,7 +252,7 @@ void shard_service::submit(const shard_caller& from, const group_calls& calls, c
     }
     if (redirects(from, calls.group, c.id.session.value, c.id.number.value))
       return errc::moved;
-    if (c.kind == command_kind::machine && is_overloaded)
+    if (c.kind == command_kind::machine && is_overloaded && !is_lease_upkeep(c.body.view()))
       return errc::overloaded;
     if (!is_cut && (commands_ >= setup_.commands_max || bytes_ + c.size() > setup_.bytes_max))
       return errc::overloaded;

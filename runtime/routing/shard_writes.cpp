@@ -2,6 +2,7 @@
 #include "runtime/routing/shard_writes.hpp"
 
 #include "runtime/messages/lag_errors.hpp"
+#include "runtime/routing/lease_upkeep.hpp"
 
 #include <algorithm>
 
@@ -103,6 +104,8 @@ void shard_writes::send(entry& e, node_id node, time_point now) {
   calls.commands.push_back(
       {{e.what.id, window_.done_below(), kind, request.key, e.what.body, request.idempotency, request.who},
        request.frees_space});
+  if (context_.setup.policy->marks_admin(request.who))
+    calls.commands.back().what.who.generation = admin_generation;
 }
 
 bool shard_writes::can_send() const {
@@ -116,7 +119,8 @@ void shard_writes::send_queued(time_point now) {
   if (among.growing.refusal != errc::ok || lag.queue_delay > duration{})
     drop_queued_if(queue_, [&](entry& e) {
       const auto& request = e.routed.request;
-      const auto is_excess = !request.from_node && !request.about_cut && lag.refuses_write(request.timeout);
+      const auto is_excess = !request.from_node && !request.about_cut && lag.refuses_write(request.timeout) &&
+                             !is_lease_upkeep(e.what.body.view());
       const auto code = is_excess ? errc::overloaded : choice_for(e, among).refusal;
       const auto refused = is_excess || code == errc::disk_full || (code != errc::ok && !request.wait);
       if (refused)

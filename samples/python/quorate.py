@@ -317,7 +317,7 @@ def _stream_data(event: Mapping[str, str]) -> Any:
 
 
 class _Store(abc.ABC):
-    """The keys and the log of a cluster or of a keyspace."""
+    """The keys, the locks and the log of a cluster or of a keyspace."""
 
     @abc.abstractmethod
     def ask(self, method: str, path: str, body: bytes | str | None = None,
@@ -332,6 +332,10 @@ class _Store(abc.ABC):
         """Returns a client with a connection of its own."""
 
     def _target(self, path: str) -> str:
+        return path
+
+    def _lease_target(self, path: str, key: str) -> str:
+        """Returns the target of a request about a lease for `key`."""
         return path
 
     def append(self, key: str, value: Any) -> int:
@@ -430,6 +434,42 @@ class _Store(abc.ABC):
                     start = int(headers["X-Quorate-Revision"])
             start += 1
         return own._follow(self._target(f"/watch?{selection}"), max(start, 1))
+
+    def lock(self, name: str, ttl: float = 10.0, timeout: float | None = None,
+             on_lost: Callable[[str], object] | None = None) -> Lock:
+        """Waits for the lock `name` and returns it. See `elect` for the arguments."""
+        return self.elect(name, "held", ttl, timeout, on_lost)
+
+    def elect(self, name: str, value: bytes | str, ttl: float = 10.0, timeout: float | None = None,
+              on_lost: Callable[[str], object] | None = None) -> Lock:
+        """Waits to become the leader and publishes `value`, which others read with `get(name)`.
+
+        ttl: Seconds until a dead holder loses the key, from 2 to 86400.
+        timeout: Seconds until TimeoutError is raised. By default, waits for the holder and through outages.
+        on_lost: Called once with the reason, on another thread, if the lock is lost.
+        """
+        if not 2 <= ttl <= 86_400:
+            raise ValueError(f"the TTL must be from 2 to 86400 seconds, not {ttl}")
+        deadline = None if timeout is None else time.monotonic() + timeout
+        reached = warned = False
+        with self._watcher() as own:
+            # One silent node must not use up the lease.
+            own.timeout = min(own.timeout, ttl / 8)
+            while True:
+                try:
+                    free = self.get(name) is None
+                    reached, warned = True, False
+                    if free and (lock := Lock._try_acquire(own._copy(), self, name, value, ttl, on_lost)):
+                        return lock
+                except Unreachable as failure:
+                    if not reached:
+                        raise
+                    if not warned:
+                        _log.warning("quorate: still waiting for the lock %r; %s", name, failure)
+                    warned = True
+                if deadline is not None and time.monotonic() >= deadline:
+                    raise TimeoutError(f"the lock {name!r} was not acquired within {timeout} s")
+                time.sleep(_LOCK_RETRY_SECONDS)
 
 
 class Cluster(_Store):
@@ -723,42 +763,6 @@ class Cluster(_Store):
         if failure:
             raise failure
 
-    def lock(self, name: str, ttl: float = 10.0, timeout: float | None = None,
-             on_lost: Callable[[str], object] | None = None) -> Lock:
-        """Waits for the lock `name` and returns it. See `elect` for the arguments."""
-        return self.elect(name, "held", ttl, timeout, on_lost)
-
-    def elect(self, name: str, value: bytes | str, ttl: float = 10.0, timeout: float | None = None,
-              on_lost: Callable[[str], object] | None = None) -> Lock:
-        """Waits to become the leader and publishes `value`, which others read with `get(name)`.
-
-        ttl: Seconds until a dead holder loses the key, from 2 to 86400.
-        timeout: Seconds until TimeoutError is raised. By default, waits for the holder and through outages.
-        on_lost: Called once with the reason, on another thread, if the lock is lost.
-        """
-        if not 2 <= ttl <= 86_400:
-            raise ValueError(f"the TTL must be from 2 to 86400 seconds, not {ttl}")
-        deadline = None if timeout is None else time.monotonic() + timeout
-        reached = warned = False
-        with self._copy() as own:
-            # One silent node must not use up the lease.
-            own.timeout = min(self.timeout, ttl / 8)
-            while True:
-                try:
-                    free = self.get(name) is None
-                    reached, warned = True, False
-                    if free and (lock := Lock._try_acquire(own._copy(), name, value, ttl, on_lost)):
-                        return lock
-                except Unreachable as failure:
-                    if not reached:
-                        raise
-                    if not warned:
-                        _log.warning("quorate: still waiting for the lock %r; %s", name, failure)
-                    warned = True
-                if deadline is not None and time.monotonic() >= deadline:
-                    raise TimeoutError(f"the lock {name!r} was not acquired within {timeout} s")
-                time.sleep(_LOCK_RETRY_SECONDS)
-
 
 class Keyspace(_Store):
     """A sharded state machine, or one of its shards. It uses its cluster's connection and thread.
@@ -850,6 +854,9 @@ class Keyspace(_Store):
         shard = "" if self._shard is None else f"{'&' if '?' in path else '?'}shard={self._shard}"
         count = f"&shards={self._shards}" if shard and self._shards is not None else ""
         return self._root + path + shard + count
+
+    def _lease_target(self, path: str, key: str) -> str:
+        return self._target(f"{path}?key={_quote(key)}")
 
     def _watcher(self) -> Cluster:
         return self._cluster._copy()
@@ -1049,7 +1056,10 @@ class Lock:
     """
 
     def __init__(self, cluster: Cluster, name: str, lease: int, token: int, ttl: float, granted_at: float,
-                 on_lost: Callable[[str], object] | None) -> None:
+                 on_lost: Callable[[str], object] | None, store: _Store | None = None) -> None:
+        store = store or cluster
+        self._key_path = store._target(store._path(name))
+        self._lease_path = store._lease_target(f"/leases/{lease}", name)
         self.name, self.lease, self.token = name, lease, token
         self.loss: str | None = None  # The reason, once the lock is lost.
         self._cluster, self._ttl, self._on_lost = cluster, ttl, on_lost
@@ -1062,32 +1072,33 @@ class Lock:
         threading.Thread(target=self._report_loss, daemon=True).start()
 
     @classmethod
-    def _try_acquire(cls, cluster: Cluster, name: str, value: bytes | str, ttl: float,
+    def _try_acquire(cls, cluster: Cluster, store: _Store, name: str, value: bytes | str, ttl: float,
                      on_lost: Callable[[str], object] | None) -> Lock | None:
         with cluster:
             granted_at = _lease_clock()
-            lease = cluster._json("POST", "/leases", json.dumps({"ttl_ms": int(ttl * 1000)}))["id"]
+            grant = json.dumps({"ttl_ms": int(ttl * 1000)})
+            lease = cluster._json("POST", store._lease_target("/leases", name), grant)["id"]
             lock = None
             try:
-                path = f"{cluster._path(name)}?lease={lease}"
+                path = store._target(f"{store._path(name)}?lease={lease}")
                 token = cluster._json("PUT", path, value, {"If-None-Match": "*"})["revision"]
                 # After a slow response, too little of the lease is left to renew it in time.
                 if _lease_clock() - granted_at < ttl / 2:
-                    lock = cls(cluster._copy(), name, lease, token, ttl, granted_at, on_lost)
+                    lock = cls(cluster._copy(), name, lease, token, ttl, granted_at, on_lost, store)
             except Refused as refused:
                 if refused.error not in ("precondition_failed", "no_such_lease"):
                     raise
             finally:
                 if not lock:
-                    cls._revoke(cluster, lease, ttl)
+                    cls._revoke(cluster, store._lease_target(f"/leases/{lease}", name), ttl)
             return lock
 
     @staticmethod
-    def _revoke(cluster: Cluster, lease: int, ttl: float) -> None:
+    def _revoke(cluster: Cluster, lease_path: str, ttl: float) -> None:
         # If this fails, the lease expires.
         with cluster._copy() as own, contextlib.suppress(Refused, Unreachable):
             own.patience = min(own.patience, ttl)
-            own._json("DELETE", f"/leases/{lease}")
+            own._json("DELETE", lease_path)
 
     def _end(self, loss: str | None) -> None:
         with self._mutex:
@@ -1115,7 +1126,7 @@ class Lock:
         """Lets the next client acquire the lock. Never affects a later holder."""
         if self.held:
             self._end(None)
-        self._revoke(self._cluster, self.lease, self._ttl)
+        self._revoke(self._cluster, self._lease_path, self._ttl)
 
     def __enter__(self) -> Lock:
         return self
@@ -1131,7 +1142,7 @@ class Lock:
             while self.held:
                 try:
                     if (sent_at := _lease_clock()) - renewed_at >= self._ttl / 5:
-                        cluster._json("PUT", f"/leases/{self.lease}")
+                        cluster._json("PUT", self._lease_path)
                         renewed_at = sent_at
                     self._verify_key(cluster)
                     if self.held:
@@ -1144,7 +1155,7 @@ class Lock:
                     self._ended.wait(0.02)
 
     def _verify_key(self, cluster: Cluster) -> None:
-        status, headers, content = cluster.ask("GET", cluster._path(self.name))
+        status, headers, content = cluster.ask("GET", self._key_path)
         if status != 200 and (error := _error_in(status, content)).get("error") != "no_such_key":
             raise Refused(status, error)
         owner = headers["X-Quorate-Create-Revision"], headers["X-Quorate-Lease"]

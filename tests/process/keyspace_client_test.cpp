@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The C++ client in a keyspace, with TLS and access control.
 #include "runtime/client/kv.hpp"
+#include "runtime/client/kv_lease.hpp"
 #include "runtime/client/kv_txn.hpp"
 #include "runtime/shards/shard_scope.hpp"
 #include "tests/built_files.hpp"
@@ -73,6 +74,27 @@ std::string first_report(kv& store, std::string_view prefix, const keyspace_curs
   reports seen;
   const auto watch = store.watch_all(prefix, seen.of_keyspace_watch(), from);
   return seen.await(1).at(0);
+}
+
+/// `bobs` has a grant for the prefix {bob}/. No key with that prefix changes.
+void check_leases(const keyspace_client& admins, const keyspace_client& bobs) {
+  kv admin{admins};
+  kv bob{bobs};
+  CHECK(bob.grant(1h, "{alice}/").code == errc::forbidden);
+  const kv_lease own{bobs, "{bob}/", 1h};
+  const kv_lease others{admins, "bob", 1h};
+  CHECK(bob.revoke(others.id(), "{bob}/").code == errc::no_such_lease);
+  CHECK(admin.put("{alice}/a", "1", {.lease = own.id()}).code == errc::no_such_lease);
+  CHECK(admin.put("bob", "1", {.lease = own.id()}).ok());
+  CHECK(admin.revoke(own.id(), "bob").value.delete_range().deleted() == 1);
+
+  std::int64_t token = 0;
+  for (int holder = 0; holder < 2; ++holder) {
+    const kv_lock lock{admins, "{alice}/lock", 1h};
+    CHECK(lock.token() > token);
+    token = lock.token();
+    CHECK_THROWS_AS((kv_lock{admins, "{alice}/lock", {.timeout = 0ms}}), kv_lock_timeout);
+  }
 }
 
 }  // namespace
@@ -148,6 +170,7 @@ TEST_CASE("a C++ client uses keys, transactions, scans and watches of a keyspace
   CHECK(own.put("{alice}/cart", "1").code == errc::forbidden);
   CHECK(kv{bobs}.put("{bob}/cart", "1").code == errc::forbidden);
   CHECK(ends.await(2).back() == "1");
+  check_leases(users, bobs.keyspace("users"));
   CHECK(first_report(own, "", store.cursor("").value) == "forbidden");
   CHECK(own.cursor("{bob}/").ok());
   put("/access/users/bob", R"({"roles":[]})");

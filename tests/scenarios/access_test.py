@@ -135,9 +135,9 @@ def in_keyspace(route, allowed, target=None, body=None):
     """In the keyspace, `tenant` has the rights that `shop` has outside; `shop` and `hr` have none."""
     method, path = route.split()
     target = target or path
-    if allowed == KNOWN or path.startswith("/leases"):
-        allowed = KNOWN
-    else:
+    if path.startswith("/leases"):
+        allowed, target = READ_SHOP if method == "GET" else WRITE_SHOP, target + "?key=shop/a"
+    if allowed != KNOWN:
         allowed = allowed - {"shop", "hr"} | ({"tenant"} if "shop" in allowed else set())
     row = (allowed, DATA + target + ("&" if "?" in target else "?") + "shard=0", body)
     return f"{method} /keyspaces/{{keyspace}}{path}", row

@@ -214,8 +214,9 @@ class ScriptedNode(unittest.TestCase):
 
     def test_a_keyspace_option_is_never_ignored(self):
         with scripted_server(response(200, {})) as (address, seen):
-            for message, *arguments in [("lease grant: leases", "--keyspace=k", "lease", "grant", "5s"),
-                                        ("does not apply to lock", "--keyspace=k", "lock", "a", "--", "true"),
+            for message, *arguments in [("one tag or key", "--keyspace=k", "lease", "grant", "5s"),
+                                        ("--key needs --keyspace", "lease", "list", "--key=a"),
+                                        ("--etcd does not", "--keyspace=k", "elect", "a", "b", "--etcd"),
                                         ("keyspace backup", "--keyspace=k", "snapshot", "save", "-"),
                                         ("mean --shards", "keyspace", "create", "k", "--shard=4"),
                                         ("must not be empty", "--keyspace=", "del", "--prefix", "a"),

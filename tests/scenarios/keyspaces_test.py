@@ -178,10 +178,9 @@ class KeyspaceTest(unittest.TestCase):
             ("key=", "POST", "/command", kv_command("a")),
             ("same tag", "POST", "/command?key=b", kv_command("a")),
             ("key=", "POST", "/query", kv_command("a")),
-            ("ttl_ms", "POST", "/leases?shard=0", {"ttl_ms": 5000}),
-            ("ttl_ms", "GET", "/leases/1"),
-            ("ttl_ms", "PUT", "/kv/a?lease=1", "1"),
-            ("ttl_ms", "POST", "/txn", {"success": [put_op("a", lease=1)]}),
+            ("key=", "POST", "/leases?shard=0", {"ttl_ms": 5000}),
+            ("key=", "GET", "/leases/1"),
+            ("shard 4", "POST", "/leases?key=a&shard=5", {"ttl_ms": 5000}),
         ]:
             with self.subTest(request=request):
                 self.fails(400, "cross_shard", remedy, request[0], USERS + request[1], *request[2:])
@@ -266,7 +265,7 @@ class KeyspaceTest(unittest.TestCase):
             self.assertEqual(self.n2.ok("GET", path + "/kv?count_only").json()["count"], 3)
             if state["machine"] == "services":
                 self.n2.ok("POST", path + "/append_log", {"key": "a", "value": 1})
-                self.fails(400, "cross_shard", "ttl_ms", "PUT", path + "/kv/a?lease=1", "1")
+                self.fails(404, "no_such_lease", "tag or key", "PUT", path + "/kv/a?lease=1", "1")
                 self.n2.ok("PUT", f"{path}?{PATIENT}", {"replicas": 3, "protocol": "paxos"})
                 self.assertEqual([len(one["members"]) for one in self.n3.wait_until_stable("brief")], [3] * 3)
                 self.assertEqual(self.n3.ok("GET", path + "/kv?count_only").json()["count"], 3)

@@ -154,9 +154,11 @@ class ResponseTest(unittest.TestCase):
         self.call("PUT", f"/kv/held?lease={lease}", "1")
         for target in "/kv/held", "/kv", "/leases":
             self.call("GET", target)
-        self.call_in_shard("GET", "/leases", status=400)
+        self.call_in_shard("POST", "/leases?key=held", {"id": lease, "ttl_ms": 600_000})
+        self.call("GET", KEYSPACE + "/leases")
         for method in "GET", "PUT", "DELETE":
             self.call(method, f"/leases/{lease}")
+            self.call_in_shard(method, f"/leases/{lease}?key=held")
 
     def use_keyspaces(self):
         self.call("GET", KEYSPACE)

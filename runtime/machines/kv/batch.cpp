@@ -3,6 +3,7 @@
 
 #include "actors/joined_key.hpp"
 #include "actors/limits.hpp"
+#include "runtime/machines/kv/foreign_keys.hpp"
 #include "runtime/machines/kv/import.hpp"
 #include "runtime/machines/kv/large_requests.hpp"
 #include "runtime/machines/kv/plain_put.hpp"
@@ -120,6 +121,8 @@ void batch::write_current(std::string_view key, const entry& next, std::string r
 }
 
 void batch::erase(std::string_view key, const pair& before) {
+  if (is_foreign(head_, key))
+    return drop_foreign(key, before);
   entry gone;
   gone.deleted = true;
   write(key, gone, before);
@@ -181,7 +184,7 @@ batch::refusal batch::check(const msg::Put& put) const {
     return full;
   if ((put.ignore_value() || put.ignore_lease()) && !find(put.key()).live)
     return refusal_for(refusal_reason::key_not_found);
-  if (put.lease() != 0 && !find_lease(static_cast<std::uint64_t>(put.lease())))
+  if (put.lease() != 0 && !find_lease(static_cast<std::uint64_t>(put.lease()), put.key()))
     return failure{errc::no_such_lease, "There is no lease " + std::to_string(put.lease()) + "."};
   return std::nullopt;
 }
@@ -234,6 +237,7 @@ machine_answer batch::put_plain(std::string_view key, std::string_view value) {
 
 moment batch::moment_at(place before, row_budget* budget) const {
   moment at{rows_, before, &changes_, budget};
+  at.hide_foreign(head_);
   if (rows_.level() >= empty_ranges_level)
     at.use_empty_ranges(empty_ranges_);
   return at;
@@ -358,7 +362,7 @@ void batch::decide(const msg::Txn& txn) {
 }
 
 batch::refusal batch::check(const msg::Range& range, extent& all) const {
-  if (auto wrong = check_revision(range.revision(), head_))
+  if (auto wrong = check_revision(range, head_))
     return wrong;
   if (rows_.level() >= large_ranges_level)
     return count_read(range, all);
@@ -506,6 +510,7 @@ batch::refusal batch::dispatch(const msg::Command& command, bool from_node, msg:
 
 machine_answer batch::execute(const msg::Command& command, bool from_node, const principal_view& who) {
   who_ = who;
+  named_key_ = command.lease_key();
   is_large_ = command.put().large() || command.txn().large();
   // All of it is in memory until the batch is written.
   if (history_written() >= batch_changes_max)

@@ -44,6 +44,9 @@ public:
   /// Writes what the batch has in common, and erases some of what is forgotten.
   void finish();
 
+  /// Erases a bounded number of foreign keys, or of foreign leases once no such key is left.
+  void prune();
+
   [[nodiscard]] const head& state() const { return head_; }
 
   // --- for imports, from feature level 5 on; these check nothing ---
@@ -87,6 +90,7 @@ private:
   /// Encodes an entry, and writes its value to a row of its own if the layout calls for that.
   [[nodiscard]] std::string store(entry e);
   void write_current(std::string_view key, const entry& next, std::string row, const pair& before);
+  /// Deletes a key in the open revision. A foreign key is dropped instead.
   void erase(std::string_view key, const pair& before);
   void move_ties(std::string_view key, const entry& before, const entry& next);
   [[nodiscard]] std::uint64_t next_revision() const { return head_.revision + (changing_ ? 0 : 1); }
@@ -143,9 +147,10 @@ private:
   // --- leases and what ends by itself ---
   [[nodiscard]] std::optional<lease_row> find_row(std::uint64_t id) const;
   /// Nothing where it has ended, also while some of its keys are still there; or where it is somebody else's.
-  [[nodiscard]] std::optional<lease_row> find_lease(std::uint64_t id) const;
+  /// In a keyspace, also nothing if `key` has another routing key than the lease.
+  [[nodiscard]] std::optional<lease_row> find_lease(std::uint64_t id, std::string_view key) const;
   /// The same, but also a lease that has ended and still has keys.
-  [[nodiscard]] std::optional<lease_row> find_accessible_row(std::uint64_t id) const;
+  [[nodiscard]] std::optional<lease_row> find_accessible_row(std::uint64_t id, std::string_view key) const;
   [[nodiscard]] std::uint64_t leases_of(std::string_view owner) const;
   void set_leases_of(std::string_view owner, std::uint64_t count);
   void set_due(std::uint64_t at, due_kind kind, std::string_view name);
@@ -166,12 +171,22 @@ private:
   /// Moves the long values of some current rows, written below feature level 5, to rows of their own.
   void convert_some();
 
+  // --- pruning after a split ---
+  /// Erases a foreign key's row with its value, deadline and attachment. Makes no revision and no change.
+  void drop_foreign(std::string_view key, const pair& before);
+  /// Takes one bounded step. \returns whether no foreign key is left
+  [[nodiscard]] bool prune_keys();
+  /// The same for the leases of foreign tags. \pre no foreign key is left
+  [[nodiscard]] bool prune_leases();
+
   machine_state& rows_;
   head head_;
   principal_view who_ = {};  ///< who has sent the command
   bool is_large_ = false;    ///< the command has the field `large`
   bool changing_ = false;    ///< the command has a revision
   std::uint32_t sub_ = 0;    ///< changes in it
+  /// The command's `lease_key`, while it is executed.
+  std::string_view named_key_;
   change_writer changes_;
   count_index counts_;
   std::size_t written_ = 0;       ///< bytes of rows of changes and of long values

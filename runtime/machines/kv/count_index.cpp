@@ -3,6 +3,7 @@
 
 #include "actors/ensure.hpp"
 #include "actors/key_less.hpp"
+#include "runtime/machines/kv/foreign_keys.hpp"
 #include "runtime/machines/kv/page_counts.hpp"
 #include "runtime/machines/kv/values.hpp"
 
@@ -242,6 +243,8 @@ void count_index::save(machine_state& rows, std::uint64_t keys) {
 
 std::optional<std::uint64_t> indexed_count(const store_view& rows, const head& h, const key_range& range,
                                            place before) {
+  if (h.pruning == pruning_phase::keys && !has_only_own_keys(h, range))
+    return std::nullopt;
   const auto root = range.to.empty() || range.from < range.to ? read_count_root(rows) : std::nullopt;
   if (!root || root->unindexed_from)
     return std::nullopt;

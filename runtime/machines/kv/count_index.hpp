@@ -54,8 +54,9 @@ private:
   std::string notes_;
 };
 
-/// The number of keys in `range` before the place `before`. Nothing if there is no complete index, or if the history since
-/// then is longer than the range. \pre `h` is the head of `rows`, and `before` is not compacted
+/// The number of keys in `range` before the place `before`. Nothing if there is no complete index, if the history since
+/// then is longer than the range, or if the range may have foreign keys.
+/// \pre `h` is the head of `rows`, and `before` is not compacted
 [[nodiscard]] std::optional<std::uint64_t> indexed_count(const store_view& rows, const head& h,
                                                          const key_range& range, place before);
 

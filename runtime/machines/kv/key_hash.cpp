@@ -29,7 +29,7 @@ msg::HashAnswer hash_keys(const msg::HashQuery& asked, const store_view& rows, c
     bytes += metadata.size() + key.size() + e.value.size();
     return true;
   };
-  moment{rows, place_of(asked.revision())}.scan_stored({asked.from_key(), {}}, add);
+  moment{rows, place_of(asked.revision())}.hide_foreign(h).scan_stored({asked.from_key(), {}}, add);
   out.set_hash(hash);
   return out;
 }

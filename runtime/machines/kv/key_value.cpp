@@ -2,11 +2,13 @@
 #include "runtime/machines/kv/key_value.hpp"
 
 #include "actors/bytes.hpp"
+#include "actors/ensure.hpp"
 #include "actors/message.hpp"  // its head_of must be declared before the using directive below
 #include "actors/probe_view.hpp"
 #include "actors/protobuf_versions.hpp"
 #include "runtime/machines/kv/arrival.hpp"
 #include "runtime/machines/kv/batch.hpp"
+#include "runtime/machines/kv/foreign_keys.hpp"
 #include "runtime/machines/kv/import.hpp"
 #include "runtime/machines/kv/large_requests.hpp"
 #include "runtime/machines/kv/needs.hpp"
@@ -14,6 +16,7 @@
 #include "runtime/machines/kv/queries.hpp"
 #include "runtime/machines/kv/quota_credit.hpp"
 #include "runtime/machines/kv/refusals.hpp"
+#include "runtime/machines/kv/tagged_leases.hpp"
 #include "runtime/machines/kv/values.hpp"
 
 #include <google/protobuf/arena.h>
@@ -29,6 +32,11 @@ using namespace kvs;
 
 bool parse(google::protobuf::MessageLite& to, std::string_view bytes) {
   return to.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));
+}
+
+history_limits history_of_shard(const history_limits& keyspace, std::uint32_t shards) {
+  return {std::max<std::uint64_t>(keyspace.revisions / shards, 1),
+          std::max(keyspace.bytes / shards, history_bytes_min)};
 }
 
 /// Where no current row is long, the keys of this many commands are fetched together.
@@ -86,8 +94,8 @@ void ignore_large(msg::Command& command) {
 }
 
 bool uses_leases(const msg::Command& command) {
-  return command.has_grant() || command.has_revoke() || command.has_keep_alive() ||
-         command.put().lease() != 0 || (command.has_txn() && attaches_lease(command.txn()));
+  return is_lease_command(command) || command.put().lease() != 0 ||
+         (command.has_txn() && attaches_lease(command.txn()));
 }
 
 }  // namespace
@@ -134,8 +142,8 @@ void key_value::apply(log_index /*index*/, std::span<const command_view> command
         answers.push_back(all.put_plain(put->key, put->value));
       else if (command == nullptr)
         answers.push_back(refusal_answer(unreadable_command()));
-      else if (in_shard_ && uses_leases(*command))
-        answers.push_back({errc::cross_shard, std::string{no_leases_in_keyspaces}});
+      else if (uses_leases(*command))
+        answers.push_back(execute_lease_use(all, *command, some[i].who, shard_, shards_));
       else if (in_shard_ && command->has_import_step())
         answers.push_back({errc::cross_shard, "An import cannot write to a keyspace."});
       else
@@ -157,8 +165,48 @@ bool key_value::is_quick(const command_view& command) const {
 void key_value::run_in_shard(std::uint32_t shards) {
   in_shard_ = true;
   list_bytes_max_ /= shards;
-  history_.revisions = std::max<std::uint64_t>(history_.revisions / shards, 1);
-  history_.bytes = std::max(history_.bytes / shards, history_bytes_min);
+  shards_ = shards;
+  history_ = history_of_shard(keyspace_history_, shards);
+}
+
+status key_value::check_split(const store_view& state) const {
+  if (const auto row = state.get(head_key); row && !decode_head(*row))
+    return failure{errc::corrupt, "the first row of its key-value store is damaged"};
+  return {};
+}
+
+void key_value::inherit(machine_state& state, std::uint32_t earlier_shards) const {
+  ENSURE(earlier_shards > 0 && earlier_shards < shards_ && shard_ < shards_, "a split must add shards");
+  if (!state.get(head_key))
+    return;
+  auto h = kvs::head_of(state);
+  // The head of the old layout has no room for the fields of a split.
+  if (h.layout == row_layout::inline_values)
+    h.layout = row_layout::converting;
+  // Default limits are divided again. Those that a command has set stay.
+  const auto earlier = history_of_shard(keyspace_history_, earlier_shards);
+  if (h.revisions_max == earlier.revisions)
+    h.revisions_max = history_.revisions;
+  if (h.bytes_max == earlier.bytes)
+    h.bytes_max = history_.bytes;
+  h.shard = shard_;
+  h.shards = shards_;
+  h.split_revision = h.revision;
+  h.pruning = pruning_phase::keys;
+  state.erase(std::string{pruning_key});
+  state.put(std::string{head_key}, encode(h));
+}
+
+bool key_value::needs_pruning(const store_view& state) const {
+  return kvs::head_of(state).pruning != pruning_phase::none;
+}
+
+void key_value::prune(machine_state& state) const {
+  if (!needs_pruning(state))
+    return;
+  kvs::batch step{state, history_};
+  step.prune();
+  step.finish();
 }
 
 void key_value::skip_past(machine_state& state, std::uint64_t floor) const {
@@ -182,7 +230,8 @@ void key_value::skip_past(machine_state& state, std::uint64_t floor) const {
 }
 
 std::vector<event_rows> key_value::events() const {
-  return {{0, std::string{change_prefix}, expand_changes}};
+  return {
+      {.prefix = std::string{change_prefix}, .expand = expand_changes, .hide_foreign = hide_foreign_changes}};
 }
 
 std::vector<machine_clock> key_value::clocks(const store_view& state) const {
@@ -214,7 +263,7 @@ std::optional<event_window> key_value::retained_events(service_id /*service*/,
   auto skipped = h.revision > 1 && h.compacted == h.revision;
   if (const auto newest = skipped ? state.last(change_prefix, change_key({h.revision, 0})) : std::nullopt)
     skipped = !change_row{newest->second}.find({h.revision, 0});
-  return event_window{h.compacted, h.revision + 1, skipped};
+  return event_window{h.compacted, h.revision + 1, skipped, h.shards != 0 ? h.split_revision + 1 : 0};
 }
 
 bool key_value::awaits_conversion(service_id /*service*/, const store_view& state,
@@ -289,7 +338,8 @@ std::vector<access_need> key_value::needs_to_ask(std::string_view request) const
 
 std::vector<access_need> key_value::needs_in_state(const command_view& command,
                                                    const store_view& state) const {
-  return lease_needs_of(command, state);
+  auto tagged = tagged_lease_needs_of(command);
+  return tagged ? std::move(*tagged) : lease_needs_of(command, state);
 }
 
 status key_value::check_on_arrival(const command_view& command) const {
@@ -335,7 +385,10 @@ audit_subject key_value::subject_of(const command_view& command, const store_vie
 std::optional<std::vector<access_need>> key_value::revised_needs_in_state(const command_view& command,
                                                                           const store_view& state,
                                                                           std::uint32_t level) const {
-  return level >= lease_access_level ? std::optional{revised_lease_needs_of(command, state)} : std::nullopt;
+  if (level >= lease_access_level)
+    return revised_lease_needs_of(command, state);
+  // Only the group outside keyspaces asks this, where `lease_key` must not replace the permissions for a lease's keys.
+  return tagged_lease_needs_of(command) ? std::optional{lease_needs_of(command, state)} : std::nullopt;
 }
 
 std::optional<std::vector<access_need>> key_value::alternative_needs_to_ask(std::string_view request,
@@ -352,8 +405,8 @@ machine_answer key_value::query(std::string_view request, const store_view& view
   msg::Query asked;
   if (const auto wrong = parse_query(request, asked))
     return refusal_answer(*wrong);
-  if (in_shard_ && asked.has_lease())
-    return {errc::cross_shard, std::string{no_leases_in_keyspaces}};
+  if (const auto wrong = asked.has_lease() ? check_lease_query(asked.lease(), in_shard_) : status{})
+    return refusal_answer(*wrong);
   try {
     return answer_query(asked, view, list_bytes_max_);
   } catch (const damaged& d) {

@@ -24,7 +24,8 @@ class key_value : public state_machine,
                   public shard_aware,
                   public admission_hooks {
 public:
-  explicit key_value(const kvs::history_limits& history = {}) : history_(history) {}
+  explicit key_value(const kvs::history_limits& history = {})
+      : history_(history), keyspace_history_(history) {}
 
   [[nodiscard]] std::string_view name() const override { return "key_value"; }
   [[nodiscard]] bool is_built_in() const override { return true; }
@@ -74,11 +75,20 @@ public:
   revised_needs_in_state(const command_view& command, const store_view& state,
                          std::uint32_t level) const override;
 
-  /// Divides the default limits of the history among the shards, and rejects leases.
+  /// Divides the default limits of the history among the shards, and ties each lease to a routing key.
   void run_in_shard(std::uint32_t shards) override;
+  void set_shard(std::string_view /*keyspace*/, std::uint32_t shard) override { shard_ = shard; }
+  [[nodiscard]] status check_split(const store_view& state) const override;
+  /// The new shard continues the revision, the history and the clock.
+  void inherit(machine_state& state, std::uint32_t earlier_shards) const override;
+  [[nodiscard]] bool needs_pruning(const store_view& state) const override;
+  void prune(machine_state& state) const override;
 
 private:
   kvs::history_limits history_;
+  kvs::history_limits keyspace_history_;  ///< of all shards together
+  std::uint32_t shard_ = 0;
+  std::uint32_t shards_ = 0;
   bool in_shard_ = false;
   /// What a reader keeps of the history between the pages of lists. One search can read 48 MiB.
   std::size_t list_bytes_max_ = std::size_t{64} << 20;

@@ -7,6 +7,7 @@
 #include "runtime/machines/kv/batch.hpp"
 #include "runtime/machines/kv/needs.hpp"
 #include "runtime/machines/kv/plain_put.hpp"
+#include "runtime/machines/kv/tagged_leases.hpp"
 
 #include <set>
 
@@ -109,6 +110,14 @@ list lease_needs_of(const command_view& command, const store_view& rows) {
   return out;
 }
 
+std::optional<list> tagged_lease_needs_of(const command_view& command) {
+  msg::Command parsed;
+  if (!may_have_field(command.body, msg::Command::kLeaseKeyFieldNumber) || !parse_command(command, parsed) ||
+      parsed.lease_key().empty() || !is_lease_command(parsed))
+    return std::nullopt;
+  return list{access_need::key(access_verb::write, parsed.lease_key())};
+}
+
 std::optional<list> revised_needs_of(const command_view& command) {
   msg::Command parsed;
   if (!may_have_field(command.body, msg::Command::kGrantFieldNumber) || !parse_command(command, parsed) ||
@@ -149,6 +158,12 @@ std::optional<list> alternative_needs_of(std::string_view request, const princip
   if (query.what_case() == msg::Query::kStatus)
     return list{{access_verb::observe}};
   const auto& asked = query.lease();
+  if (asked.has_lease_key()) {
+    if (asked.owner().empty() || asked.owner() != who.name)
+      return list{{access_verb::read}};
+    return list{asked.lease_key().empty() ? any_key(access_verb::write)
+                                          : access_need::key(access_verb::write, asked.lease_key())};
+  }
   if (asked.id() == 0 && !asked.single() && !asked.visible_only())
     return std::nullopt;
   const auto id = static_cast<std::uint64_t>(asked.id());

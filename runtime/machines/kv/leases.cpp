@@ -3,6 +3,8 @@
 #include "runtime/machines/kv/batch.hpp"
 
 #include "actors/bytes.hpp"
+#include "actors/ensure.hpp"
+#include "runtime/machines/kv/foreign_keys.hpp"
 #include "runtime/machines/kv/refusals.hpp"
 
 #include <algorithm>
@@ -14,6 +16,8 @@ namespace {
 
 /// The greatest distance from the clock to its horizon. Changing it needs a new feature level.
 constexpr std::uint64_t horizon_lead_ms_max = 5'000;
+/// The leases that one step of pruning examines. Changing it needs a new feature level.
+constexpr std::size_t pruned_leases_max = 1'024;
 
 std::string id_name(std::uint64_t id) {
   std::string out;
@@ -21,15 +25,25 @@ std::string id_name(std::uint64_t id) {
   return out;
 }
 
+/// Whether ownership and the limits per user apply. A shard also learns users' names while access control is off.
+bool is_limited(const principal_view& who, bool in_keyspace) {
+  return !who.name.empty() && !who.is_admin && (who.is_checked || !in_keyspace);
+}
+
 }  // namespace
 
-std::optional<lease_row> batch::find_lease(std::uint64_t id) const {
-  auto lease = find_accessible_row(id);
+std::optional<lease_row> batch::find_lease(std::uint64_t id, std::string_view key) const {
+  auto lease = find_accessible_row(id, key);
   return lease && lease->expires_at != 0 ? lease : std::nullopt;
 }
 
-std::optional<lease_row> batch::find_accessible_row(std::uint64_t id) const {
+std::optional<lease_row> batch::find_accessible_row(std::uint64_t id, std::string_view key) const {
   auto lease = find_row(id);
+  if (lease && !lease->routing_key.empty()) {
+    // A shard has no access rules to check the keys of a lease without an owner, so only administrators may use it.
+    const auto is_allowed = !is_limited(who_, true) || lease->owner == who_.name;
+    return is_allowed && lease->routing_key == routing_key(key) ? lease : std::nullopt;
+  }
   // One from before anybody was judged belongs to whoever knows it, and all of them to administrators.
   const auto others =
       lease && !who_.name.empty() && !who_.is_admin && !lease->owner.empty() && lease->owner != who_.name;
@@ -84,11 +98,12 @@ batch::refusal batch::execute(const msg::LeaseGrant& command, msg::Answer& out) 
     return failure{errc::too_large,
                    "There are as many leases as there may be (" + std::to_string(leases_max) + ")."};
   const auto held = who_.name.empty() ? 0 : leases_of(who_.name);
-  if (held >= leases_of_user_max && !who_.is_admin)
+  const auto has_limits = is_limited(who_, !named_key_.empty());
+  if (held >= leases_of_user_max && has_limits)
     return failure{errc::too_large, std::string{who_.name} + " has as many leases as one user may have (" +
                                         std::to_string(leases_of_user_max) + ")."};
   if (rows_.level() >= reserved_leases_level && head_.leases >= leases_max - reserved_leases &&
-      held >= reserved_leases_of_user && !who_.is_admin)
+      held >= reserved_leases_of_user && has_limits)
     return failure{errc::too_large, "The store is near its limit of " + std::to_string(leases_max) +
                                         " leases, so a user may hold only " +
                                         std::to_string(reserved_leases_of_user) + ": revoke some of yours."};
@@ -98,6 +113,7 @@ batch::refusal batch::execute(const msg::LeaseGrant& command, msg::Answer& out) 
       static_cast<std::uint64_t>(command.ttl_ms() > 0 ? command.ttl_ms() : 1'000 * command.ttl()));
   lease.expires_at = lease.due_at = horizon_of(head_) + lease.ttl_ms;
   lease.owner = who_.name;
+  lease.routing_key = routing_key(named_key_);
   if (!who_.name.empty())
     set_leases_of(who_.name, held + 1);
   rows_.put(lease_key(id), encode(lease));
@@ -115,6 +131,7 @@ std::optional<failure> batch::grant(std::int64_t id, std::int64_t ttl_seconds) {
   command.set_id(id);
   command.set_ttl(ttl_seconds);
   msg::Answer unused;
+  named_key_ = {};
   const auto sender = std::exchange(who_, {});
   auto wrong = execute(command, unused);
   who_ = sender;
@@ -157,10 +174,37 @@ std::size_t batch::end_lease(std::uint64_t id, lease_row lease) {
   return gone;
 }
 
+bool batch::prune_leases() {
+  std::vector<std::pair<std::uint64_t, lease_row>> foreign;
+  std::size_t examined = 0;
+  std::string next;
+  const auto from = rows_.get(pruning_key).value_or(std::string{lease_prefix});
+  rows_.scan(from, behind(lease_prefix), [&](std::string_view key, std::string_view row) {
+    if (examined++ == pruned_leases_max) {
+      next = key;
+      return false;
+    }
+    auto lease = decode_lease(row);
+    if (!lease)
+      throw damaged{"a lease of the key-value store is damaged"};
+    if (is_foreign(head_, lease->routing_key))
+      foreign.emplace_back(byte_reader{key.substr(lease_prefix.size())}.big<std::uint64_t>(),
+                           std::move(*lease));
+    return true;
+  });
+  for (auto& [id, lease] : foreign) {
+    const auto keys = end_lease(id, std::move(lease));
+    ENSURE(keys == 0, "a foreign lease has keys after the foreign keys were pruned");
+  }
+  if (!next.empty())
+    rows_.put(std::string{pruning_key}, next);
+  return next.empty();
+}
+
 batch::refusal batch::execute(const msg::LeaseRevoke& command, msg::Answer& out) {
   const auto id = static_cast<std::uint64_t>(command.id());
   const auto in_parts = rows_.level() >= large_ranges_level;
-  const auto lease = in_parts ? find_accessible_row(id) : find_lease(id);
+  const auto lease = in_parts ? find_accessible_row(id, named_key_) : find_lease(id, named_key_);
   if (!lease)
     return failure{errc::no_such_lease, "There is no lease " + std::to_string(command.id()) + "."};
   auto keys = end_lease(id, *lease);
@@ -184,7 +228,7 @@ batch::refusal batch::execute(const msg::KeepAlive& command, msg::Answer& out) {
   for (const auto id : command.ids()) {
     auto& answer = *out.mutable_leases()->add_list();
     answer.set_id(id);
-    auto lease = find_lease(static_cast<std::uint64_t>(id));
+    auto lease = find_lease(static_cast<std::uint64_t>(id), named_key_);
     if (!lease)
       continue;
     // Its row among those that are due stays where it is, and is looked at once too early.

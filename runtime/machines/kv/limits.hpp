@@ -52,7 +52,7 @@ inline constexpr std::size_t inline_value_bytes_max = 256;
 /// From this feature level on, the clock can rest, and the head row says where an unfinished expiry continues.
 inline constexpr std::uint32_t resting_clock_level = 6;
 
-/// Shards store this text with a command's result, so changing it needs a new feature level.
+/// Below feature level 8, shards store this text with a command's result, so it must not change.
 inline constexpr std::string_view no_leases_in_keyspaces =
     "A lease may span shards, so keyspaces have no leases or locks. Use ttl_ms for keys that expire, or use "
     "leases and locks outside the keyspace.";

@@ -111,6 +111,10 @@ list needs_of(const msg::Query& query) {
     break;
   }
   case msg::Query::kLease:
+    // A request for one routing key cannot need all keys, so alternative_needs_of admits their readers.
+    if (const auto& key = query.lease().lease_key(); !key.empty())
+      return {access_need::key(access_verb::read, key), access_need{access_verb::admin}};
+    [[fallthrough]];
   case msg::Query::kHash:
     out.push_back({access_verb::read});
     break;

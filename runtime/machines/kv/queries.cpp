@@ -6,12 +6,14 @@
 #include "runtime/machines/kv/arrival.hpp"
 #include "runtime/machines/kv/batch.hpp"
 #include "runtime/machines/kv/deleted_ranges.hpp"
+#include "runtime/machines/kv/foreign_keys.hpp"
 #include "runtime/machines/kv/import.hpp"
 #include "runtime/machines/kv/key_hash.hpp"
 #include "runtime/machines/kv/open_lists.hpp"
 #include "runtime/machines/kv/page_counts.hpp"
 #include "runtime/machines/kv/range_merge.hpp"
 #include "runtime/machines/kv/refusals.hpp"
+#include "runtime/machines/kv/tagged_leases.hpp"
 #include "runtime/machines/kv/values.hpp"
 
 #include <algorithm>
@@ -51,6 +53,7 @@ range_options options_of_query(const store_view& rows, const head& h) {
 /// The store at `revision`, or now if that is 0, for a query.
 moment moment_of_query(const store_view& rows, const head& h, std::int64_t revision, row_budget* budget) {
   moment at{rows, std::cmp_equal(revision, h.revision) ? now : place_of(revision), nullptr, budget};
+  at.hide_foreign(h);
   if (auto* cache = cache_in(rows, h))
     at.use_cache(&cache->deleted, h);
   return at;
@@ -91,7 +94,7 @@ std::optional<failure> read(const msg::Txn& txn, const store_view& rows, const h
     if (!op.has_range())
       return failure{errc::invalid_command,
                      "A transaction that writes must be sent as a command, not as a query."};
-    if (auto wrong = check_revision(op.range().revision(), h))
+    if (auto wrong = check_revision(op.range(), h))
       return wrong;
     auto at = moment_of_query(rows, h, op.range().revision(), &budget);
     *answer.mutable_range() = read_range(at, op.range(), h, room, {.is_query = true});
@@ -112,14 +115,18 @@ public:
 
   void put(const msg::Put& asked, msg::PutAnswer& out) {
     if (asked.prev_kv() && out.version() > 1)
-      if (const auto row = moment{rows_, at_}.get(asked.key()); row && room_.take(row->size() + 64))
+      if (const auto row = moment{rows_, at_}.hide_foreign(head_).get(asked.key());
+          row && room_.take(row->size() + 64))
         *out.mutable_previous() = pair_of(asked.key(), *decode_entry(*row), head_.clock_ms);
     ++at_.sub;
   }
   void delete_range(const msg::DeleteRange& asked, msg::DeleteAnswer& out) {
-    if (asked.prev_kv() && out.deleted() > 0)
-      moment{rows_, at_, nullptr, &budget_}.scan(
-          key_range::of(asked.key(), asked.range_end()), [&](auto key, std::string_view row) {
+    const auto keys = key_range::of(asked.key(), asked.range_end());
+    const auto shows = asked.prev_kv() && out.deleted() > 0;
+    forgotten_ = forgotten_ || (shows && precedes_split(head_, keys, at_));
+    if (shows && !forgotten_)
+      moment{rows_, at_, nullptr, &budget_}.hide_foreign(head_).scan(
+          keys, [&](auto key, std::string_view row) {
             if (room_.take(key.size() + row.size() + 64))
               *out.add_previous() = pair_of(key, *decode_entry(row), head_.clock_ms);
             return !room_.exceeded;
@@ -157,11 +164,13 @@ public:
 
 private:
   void range(const msg::Range& asked, msg::RangeAnswer& out) {
-    forgotten_ = forgotten_ ||
+    const auto before = asked.revision() > 0 ? place_of(asked.revision()) : at_;
+    forgotten_ = forgotten_ || precedes_split(head_, key_range::of(asked.key(), asked.range_end()), before) ||
                  (asked.revision() > 0 && static_cast<std::uint64_t>(asked.revision()) < head_.compacted);
     if (forgotten_)
       return;
-    moment at{rows_, asked.revision() > 0 ? place_of(asked.revision()) : at_, nullptr, &budget_};
+    moment at{rows_, before, nullptr, &budget_};
+    at.hide_foreign(head_);
     const auto revision = out.revision();
     const auto moment_of = out.moment();
     out = read_range(at, asked, head_, room_);
@@ -238,8 +247,9 @@ machine_answer answer_lease_query(const msg::LeaseQuery& asked, const store_view
     auto& one = *out.add_list();
     one.set_id(static_cast<std::int64_t>(id));
     one.set_ttl_ms(-1);
-    if (!lease || lease->expires_at == 0)
+    if (!lease || lease->expires_at == 0 || !selects_lease(asked, *lease, h))
       return;
+    one.set_routing_key(lease->routing_key);
     // As it was promised: the clock may have been nearly a step behind then.
     one.set_ttl_ms(static_cast<std::int64_t>(lease->expires_at - std::min(lease->expires_at, horizon_of(h))));
     one.set_granted_ms(static_cast<std::int64_t>(lease->ttl_ms));
@@ -260,7 +270,8 @@ machine_answer answer_lease_query(const msg::LeaseQuery& asked, const store_view
     std::uint64_t id = 0;
     for (const auto c : key.substr(lease_prefix.size()))
       id = id << 8 | static_cast<std::uint8_t>(c);
-    add(id, decode_lease(row));
+    if (const auto lease = decode_lease(row); selects_lease(asked, lease.value_or(lease_row{}), h))
+      add(id, lease);
     return true;
   });
   return answered(out);
@@ -278,7 +289,7 @@ machine_answer answer_query(const msg::Query& asked, const store_view& rows, std
       first.remove_suffix(1);
     if (auto wrong = check_key(first))
       return refusal_answer(*wrong);
-    if (auto wrong = check_revision(asked.range().revision(), h))
+    if (auto wrong = check_revision(asked.range(), h))
       return refusal_answer(*wrong);
     const auto read_entries = [&](const msg::Range& range) {
       return read_page(range, rows, h, list_bytes_max);
@@ -304,11 +315,15 @@ machine_answer answer_query(const msg::Query& asked, const store_view& rows, std
   case msg::Query::kAgain:
     return repeat(asked.again(), rows, h);
   case msg::Query::kStatus:
-    return status_of(h);
-  case msg::Query::kHash:
-    if (auto wrong = check_revision(asked.hash().revision(), h))
+    return status_of(with_own_totals(h, rows));
+  case msg::Query::kHash: {
+    msg::Range all;
+    key_range{}.name(all);
+    all.set_revision(asked.hash().revision());
+    if (auto wrong = check_revision(all, h))
       return refusal_answer(*wrong);
     return answered(hash_keys(asked.hash(), rows, h));
+  }
   case msg::Query::kImportQuery:
     return query_import(asked.import_query(), rows, h);
   case msg::Query::WHAT_NOT_SET:

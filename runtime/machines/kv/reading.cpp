@@ -4,6 +4,7 @@
 #include "runtime/machines/kv/batch.hpp"
 #include "runtime/machines/kv/deleted_ranges.hpp"
 #include "runtime/machines/kv/empty_ranges.hpp"
+#include "runtime/machines/kv/foreign_keys.hpp"
 #include "runtime/machines/kv/history_search.hpp"
 #include "runtime/machines/kv/values.hpp"
 
@@ -54,7 +55,7 @@ void moment::scan(const key_range& range,
 
 std::optional<std::string> moment::get_stored(std::string_view key) {
   auto bytes = rows_.get(current_key(key));
-  if (!bytes)
+  if (!bytes || (pruning_ != nullptr && is_foreign(*pruning_, key)))
     return std::nullopt;
   if (const auto e = stored_entry(*bytes); e.mod < before_)
     return e.deleted ? std::nullopt : std::move(bytes);
@@ -69,6 +70,15 @@ void moment::scan_stored(const key_range& range,
       take(range.from, *bytes);
     return;
   }
+  if (pruning_ == nullptr)
+    return scan_range(range, take);
+  scan_range(range, [&](std::string_view key, std::string_view bytes) {
+    return is_foreign(*pruning_, key) || take(key, bytes);
+  });
+}
+
+void moment::scan_range(const key_range& range,
+                        const std::function<bool(std::string_view, std::string_view)>& take) {
   if (!range.to.empty() && range.to <= range.from)
     return;
   if (cache_ != nullptr && before_ == now) {
@@ -97,7 +107,8 @@ void moment::scan_stored(const key_range& range,
 
 std::uint64_t moment::count(const key_range& range) {
   std::uint64_t keys = 0;
-  if (before_ == now || range.one_key() || (!range.to.empty() && range.to <= range.from)) {
+  if (before_ == now || pruning_ != nullptr || range.one_key() ||
+      (!range.to.empty() && range.to <= range.from)) {
     scan_stored(range, [&keys](std::string_view, std::string_view) {
       ++keys;
       return true;
@@ -181,6 +192,15 @@ std::optional<failure> check_revision(std::int64_t revision, const head& h) {
     return failure{errc::compacted, "What was before revision " + std::to_string(h.compacted) +
                                         " is forgotten, and " + std::to_string(asked) + " was."};
   return std::nullopt;
+}
+
+std::optional<failure> check_revision(const msg::Range& asked, const head& h) {
+  if (auto wrong = check_revision(asked.revision(), h); wrong || h.shards == 0 || asked.revision() <= 0)
+    return wrong;
+  if (!precedes_split(h, key_range::of(asked.key(), asked.range_end()), place_of(asked.revision())))
+    return std::nullopt;
+  return failure{errc::compacted, "This shard was split at revision " + std::to_string(h.split_revision) +
+                                      ". At earlier revisions, read one key or the keys of one tag."};
 }
 
 place place_of(std::int64_t revision) {

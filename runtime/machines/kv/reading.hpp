@@ -88,6 +88,12 @@ public:
   /// the notes are of this place
   void use_notes(history_notes& notes) { notes_ = &notes; }
 
+  /// Makes all reads skip the foreign keys of the store whose head is `h`, which outlives this object.
+  moment& hide_foreign(const head& h) {
+    pruning_ = h.pruning == pruning_phase::keys ? &h : nullptr;
+    return *this;
+  }
+
   /// The encoded entry of a key that is there.
   [[nodiscard]] std::optional<std::string> get(std::string_view key);
   /// All that are there, in the order of their keys, until `take` returns false or the budget is spent.
@@ -108,6 +114,10 @@ public:
   [[nodiscard]] const store_view& rows() const { return rows_; }
 
 private:
+  /// `scan_stored` for more than one key, including foreign ones.
+  void scan_range(const key_range& range,
+                  const std::function<bool(std::string_view key, std::string_view bytes)>& take);
+
   const store_view& rows_;
   place before_;
   const change_writer* pending_;
@@ -116,6 +126,7 @@ private:
   const head* head_ = nullptr;
   history_notes* notes_ = nullptr;
   empty_ranges* empty_ranges_ = nullptr;
+  const head* pruning_ = nullptr;  ///< set while the store has foreign keys
 };
 
 /// What an answer may have in it; see machine_answer::shown.
@@ -159,6 +170,8 @@ struct range_options {
 
 /// Whether this revision can be read; else what is wrong.
 [[nodiscard]] std::optional<failure> check_revision(std::int64_t revision, const head& h);
+/// The same for a range. One that a split has divided is compacted before that split.
+[[nodiscard]] std::optional<failure> check_revision(const msg::Range& asked, const head& h);
 /// The place behind all of it. \pre check_revision says nothing
 [[nodiscard]] place place_of(std::int64_t revision);
 

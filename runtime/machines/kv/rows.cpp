@@ -20,6 +20,10 @@ enum entry_flag : std::uint8_t {
 
 constexpr std::uint8_t last_of_revision = 1;
 
+/// Set in a lease's stored TTL if a routing key precedes the owner.
+constexpr std::uint64_t has_routing_key = std::uint64_t{1} << 63;
+static_assert(ttl_ms_max < has_routing_key);
+
 /// The keys that a flag says are there cost nothing where it does not.
 std::uint8_t flags_of(const entry& e) {
   return static_cast<std::uint8_t>(
@@ -156,13 +160,16 @@ std::string encode(const head& h) {
                h.live_bytes, h.loaded, h.generation);
   else if (h.horizon_ms != 0)
     put_little(out, h.horizon_ms);
-  const auto has_quota = h.quota_bytes != 0 || h.measure != history_measure::stored_rows;
+  const auto has_measure = h.measure != history_measure::stored_rows || h.shards != 0;
+  const auto has_quota = h.quota_bytes != 0 || has_measure;
   if (h.layout != row_layout::inline_values && (h.rests_until_ms != 0 || h.overdue_from != 0 || has_quota))
     put_little(out, h.rests_until_ms, h.overdue_from);
   if (h.layout != row_layout::inline_values && has_quota)
     put_little(out, h.quota_bytes);
-  if (h.measure != history_measure::stored_rows)
+  if (has_measure)
     put_little(out, static_cast<std::uint8_t>(h.measure));
+  if (h.shards != 0)
+    put_little(out, h.shard, h.shards, h.split_revision, static_cast<std::uint8_t>(h.pruning));
   return out;
 }
 
@@ -200,14 +207,24 @@ std::optional<head> decode_head(std::string_view bytes) {
     h.quota_bytes = in.little<std::uint64_t>();
   if (in.ok() && !in.at_end())
     h.measure = static_cast<history_measure>(in.little<std::uint8_t>());
+  if (in.ok() && !in.at_end()) {
+    h.shard = in.little<std::uint32_t>();
+    h.shards = in.little<std::uint32_t>();
+    h.split_revision = in.little<std::uint64_t>();
+    h.pruning = static_cast<pruning_phase>(in.little<std::uint8_t>());
+    if (h.shard >= h.shards || h.pruning > pruning_phase::leases)
+      return std::nullopt;
+  }
   return in.ok() && in.at_end() && h.measure <= history_measure::versions ? std::optional{h} : std::nullopt;
 }
 
 std::string encode(const lease_row& l) {
   std::string out;
-  put_little(out, l.ttl_ms);
+  put_little(out, l.ttl_ms | (l.routing_key.empty() ? 0 : has_routing_key));
   put_little(out, l.expires_at);
   put_little(out, l.due_at);
+  if (!l.routing_key.empty())
+    put_text(out, l.routing_key);
   return out += l.owner;
 }
 
@@ -217,6 +234,9 @@ std::optional<lease_row> decode_lease(std::string_view bytes) {
   l.ttl_ms = in.little<std::uint64_t>();
   l.expires_at = in.little<std::uint64_t>();
   l.due_at = in.little<std::uint64_t>();
+  if ((l.ttl_ms & has_routing_key) != 0)
+    l.routing_key = take_text(in);
+  l.ttl_ms &= ~has_routing_key;
   l.owner = in.take(in.left());
   return in.ok() ? std::optional{std::move(l)} : std::nullopt;
 }

@@ -104,6 +104,9 @@ enum class history_measure : std::uint8_t {
   versions,    ///< with a quota, from feature level 7 on: the sum of `counted_bytes`
 };
 
+/// Which foreign rows a shard is erasing after a split. See foreign_keys.hpp.
+enum class pruning_phase : std::uint8_t { none, keys, leases };
+
 /// What is known of the whole store, written with every batch.
 struct head {
   std::uint64_t revision = 1;
@@ -133,6 +136,11 @@ struct head {
   /// Once `used_bytes` has reached it, puts, increments and lease grants fail with `disk_full`. 0, and not stored: none.
   std::uint64_t quota_bytes = 0;
   history_measure measure = history_measure::stored_rows;  ///< the default is not stored
+  // The remaining fields are stored only by a shard that a split has created, from feature level 8 on.
+  std::uint32_t shard = 0;
+  std::uint32_t shards = 0;          ///< 0: the store was never split
+  std::uint64_t split_revision = 0;  ///< the last revision that was inherited
+  pruning_phase pruning = pruning_phase::none;
 
   [[nodiscard]] std::uint64_t used_bytes() const { return live_bytes + history_bytes; }
   [[nodiscard]] bool is_over_quota() const { return quota_bytes != 0 && used_bytes() >= quota_bytes; }
@@ -152,8 +160,9 @@ struct head {
 struct lease_row {
   std::uint64_t ttl_ms = 0;
   std::uint64_t expires_at = 0;
-  std::uint64_t due_at = 0;  ///< its row among those that are due; renewing does not move that
-  std::string owner = {};    ///< who has made it; empty: nobody was judged then
+  std::uint64_t due_at = 0;      ///< its row among those that are due; renewing does not move that
+  std::string owner = {};        ///< who has made it; empty: nobody was judged then
+  std::string routing_key = {};  ///< of all its keys, in a keyspace; empty outside
 };
 
 [[nodiscard]] std::string encode(const lease_row& l);

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // How routers and shard services treat slow, lagging and overloaded members.
+#include "runtime/machines/kv/kv.pb.h"
+#include "runtime/machines/kv/requests.hpp"
 #include "runtime/routing/routing_codec.hpp"
 #include "runtime/routing/shard_service.hpp"
+#include "runtime/shards/shard_scope.hpp"
 #include "tests/runtime/routing/routing_fixture.hpp"
 
 #include <doctest/doctest.h>
@@ -145,6 +148,29 @@ TEST_CASE("an overloaded replica refuses only the commands of clients") {
             .ends_with("refused overloaded}"));
   for (const auto kind : {command_kind::node, command_kind::cut, command_kind::open_session})
     CHECK(service_with_lag{queued}.call({g1, 5s, {command_of(kind)}}).empty());
+}
+
+TEST_CASE("an overloaded shard still admits renewals and revocations of leases") {
+  kvs::msg::Command renewal;
+  renewal.mutable_keep_alive()->add_ids(1);
+  renewal.set_lease_key("a");
+  auto revocation = renewal;
+  revocation.mutable_revoke()->set_id(1);
+  const auto is_admitted = [](const std::string& body) {
+    auto call = command_of(command_kind::machine);
+    call.what.body = with_scope({"a"}, body);
+    return service_with_lag{queued}.call({g1, 5s, {call}}).empty();
+  };
+  CHECK(is_admitted(renewal.SerializeAsString()));
+  CHECK(is_admitted(static_cast<char>(key_value_service) + revocation.SerializeAsString()));
+  CHECK(!is_admitted(renewal.SerializeAsString() + kvs::put("a", "1")));
+
+  timed_router r;
+  r.reply(n1, report_of(queued));
+  auto request = request_for(1, "a");
+  request.body = payload{renewal.SerializeAsString()};
+  r.submit(request);
+  CHECK(r.answers().empty());
 }
 
 TEST_CASE("lags follow the bytes that earlier releases read") {

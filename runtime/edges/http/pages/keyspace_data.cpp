@@ -30,7 +30,7 @@ enum class shard_choice : std::uint8_t {
   every,             ///< all shards; the handler answers for one
   merged,            ///< all shards; the handler joins their responses
   none,              ///< `shard` is required
-  refused,           ///< leases
+  by_lease_key,      ///< the parameter `key`, which the handler reads; a list without it covers all shards
 };
 
 struct keyspace_row {
@@ -89,10 +89,10 @@ constexpr auto keyspace_rows = std::to_array<keyspace_row>({
     {post_task_outcome, shard_choice::by_key, "services"},
     {get_runs, shard_choice::merged, "services"},
     {delete_pool_fences, shard_choice::none, "services"},
-    {post_lease, shard_choice::refused},
-    {get_leases, shard_choice::refused},
-    {renew_lease, shard_choice::refused},
-    {delete_lease, shard_choice::refused},
+    {post_lease, shard_choice::by_lease_key, "key_value"},
+    {get_leases, shard_choice::by_lease_key, "key_value"},
+    {renew_lease, shard_choice::by_lease_key, "key_value"},
+    {delete_lease, shard_choice::by_lease_key, "key_value"},
 });
 
 /// A user's machine may wrap a built-in one, so only built-in machines rule out routes.
@@ -252,12 +252,11 @@ page_result route_in_keyspace(const keyspace_row& row, const page_request& asked
   // The keyspace may have just been created again, with other settings.
   if (wrong)
     return asked.keyspace_lookup ? page_result{std::move(*wrong)} : look_up_keyspaces{true};
-  if (row.choice == shard_choice::refused)
-    return error_answer(http_error::cross_shard, kvs::no_leases_in_keyspaces);
 
   const auto& machine = backend_of_keyspace(keyspace.machine());
-  // Actors are the program's, and the same in a keyspace as outside.
-  auto result = row.plain(asked, row.machine == "services" ? node : machine);
+  const auto is_lease = row.choice == shard_choice::by_lease_key;
+  // Actors are the program's, and the same in a keyspace as outside. Leases depend on the node's access rules.
+  auto result = row.plain(asked, row.machine == "services" || is_lease ? node : machine);
   shard_selector part{keyspace.name(), shard ? shard_selector::scope::shard : shard_selector::scope::key,
                       shard.value_or(0), keyspace.machine(), keyspace.shards()};
   if (auto* stream = std::get_if<stream_wish>(&result))
@@ -272,9 +271,9 @@ page_result route_in_keyspace(const keyspace_row& row, const page_request& asked
   request->shards = std::move(part);
   if (own != nullptr && row.choice == shard_choice::every)
     return answer_per_shard(std::move(*own), shard);
-  if (!shard && row.choice == shard_choice::merged)
+  if (!shard && (row.choice == shard_choice::merged || (is_lease && request->key.empty())))
     request->shards.part = shard_selector::scope::every;
-  if (shard || row.choice == shard_choice::by_key || row.choice == shard_choice::merged)
+  if (shard || is_lease || row.choice == shard_choice::by_key || row.choice == shard_choice::merged)
     return result;
   if (row.choice == shard_choice::by_range)
     return route_scan(std::move(*request), keyspace, machine);
@@ -325,7 +324,7 @@ std::vector<http_page> keyspace_data_pages(std::span<const http_page> rows) {
     if (row == keyspace_rows.end())
       continue;
     auto& parameters = parameter_lists.emplace_back(page.parameters.begin(), page.parameters.end());
-    if (row->choice == shard_choice::by_key_parameter &&
+    if ((row->choice == shard_choice::by_key_parameter || row->choice == shard_choice::by_lease_key) &&
         std::ranges::find(parameters, "key") == parameters.end())
       parameters.emplace_back("key");
     parameters.emplace_back("shard");

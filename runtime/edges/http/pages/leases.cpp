@@ -1,13 +1,18 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // /leases: keys that end together, unless somebody says in time that they go on.
 #include "actors/hash.hpp"
+#include "runtime/access/keyspace_needs.hpp"
 #include "runtime/edges/http/http_options.hpp"
 #include "runtime/edges/http/pages/json_body.hpp"
+#include "runtime/edges/http/pages/keyspace_lookup.hpp"
 #include "runtime/edges/http/pages/kv_json.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
 #include "runtime/encoding/number.hpp"
 #include "runtime/machines/kv/limits.hpp"
+#include "runtime/machines/kv/tagged_leases.hpp"
+#include "runtime/shards/shard_scope.hpp"
 
+#include <array>
 #include <random>
 
 namespace quorate::pages {
@@ -16,11 +21,65 @@ namespace {
 
 using namespace kvs;
 
-client_request request_of(const msg::Command& command, const edge_backend& node) {
+/// The store whose leases a request means.
+struct lease_store {
+  const edge_backend* machine = nullptr;
+  std::string key = {};    ///< in a keyspace: selects the routing key; empty in a list of whole shards
+  std::string owner = {};  ///< in a keyspace: set if the user may see only their own leases
+};
+
+/// Fills in `out`, or returns the response.
+std::optional<page_result> find_lease_store(const page_request& asked, const edge_backend& node, bool is_list,
+                                            lease_store& out) {
+  out.machine = &node;
+  if (asked.keyspace.empty())
+    return std::nullopt;
+  auto found = find_keyspace(asked, node);
+  const auto* known = std::get_if<found_keyspace>(&found);
+  if (known == nullptr)
+    return std::get<page_result>(std::move(found));
+  // The level may have just been raised.
+  if (known->view->record->level() < tagged_leases_level)
+    return asked.keyspace_lookup ? page_result{error_answer(http_error::cross_shard, no_leases_in_keyspaces)}
+                                 : page_result{look_up_keyspaces{true}};
+  const auto* key = asked.query.find("key");
+  if (key == nullptr && !is_list)
+    return error_answer(http_error::cross_shard, lease_needs_key);
+  if (key != nullptr && (key->empty() || key->size() > key_bytes_max))
+    return error_answer(http_error::bad_parameter,
+                        "The parameter \"key\" must have 1 to " + std::to_string(key_bytes_max) + " bytes.");
+  const auto& machine = known->entry->settings.machine();
+  out.machine = &backend_of_keyspace(machine);
+  out.key = key != nullptr ? *key : "";
+  std::array all_keys{
+      access_need{access_verb::read, out.machine->services ? key_value_service : service_id{0}}};
+  place_in_keyspace(all_keys, asked.keyspace, machine);
+  if (known->view->rules->refuse(asked.who, all_keys))
+    out.owner = asked.who.name;
+  return std::nullopt;
+}
+
+page_result lease_request_of(msg::Command command, const page_request& asked, const edge_backend& node) {
+  lease_store store;
+  if (auto response = find_lease_store(asked, node, false, store))
+    return std::move(*response);
+  command.set_lease_key(store.key);
   client_request r;
   r.kind = request_kind::write;
-  r.body = bytes_for(key_value_service, command.SerializeAsString(), node);
+  r.key = std::move(store.key);
+  r.body = bytes_for(key_value_service, command.SerializeAsString(), *store.machine);
   return r;
+}
+
+http_answer leases_of_all_shards(std::string_view body) {
+  const auto responses = split_responses(body);
+  if (!responses)
+    return unreadable_answer();
+  // Protobuf joins the lists of concatenated messages.
+  std::string joined;
+  for (const auto response : *responses)
+    joined += response;
+  return leases_answer(joined, {});
 }
 
 /// The lease in the path. \returns what is wrong
@@ -54,6 +113,8 @@ void append_lease(std::string& out, const msg::LeaseAnswer& lease) {
     }
     out += ']';
   }
+  if (!lease.routing_key().empty())
+    append_bytes_field(out += ',', "routing_key", lease.routing_key());
   out += '}';
 }
 
@@ -76,7 +137,7 @@ page_result post_lease(const page_request& asked, const edge_backend& node) {
   msg::Command command;
   command.mutable_grant()->set_ttl_ms(ttl.get<std::int64_t>());
   command.mutable_grant()->set_id(given.contains("id") ? given["id"].get<std::int64_t>() : draw_id(asked));
-  return request_of(command, node);
+  return lease_request_of(std::move(command), asked, node);
 }
 
 page_result renew_lease(const page_request& asked, const edge_backend& node) {
@@ -85,7 +146,7 @@ page_result renew_lease(const page_request& asked, const edge_backend& node) {
     return std::move(*wrong);
   msg::Command command;
   command.mutable_keep_alive()->add_ids(id);
-  return request_of(command, node);
+  return lease_request_of(std::move(command), asked, node);
 }
 
 http_answer lease_answer(std::string_view body, std::string_view) {
@@ -105,7 +166,7 @@ page_result delete_lease(const page_request& asked, const edge_backend& node) {
     return std::move(*wrong);
   msg::Command command;
   command.mutable_revoke()->set_id(id);
-  return request_of(command, node);
+  return lease_request_of(std::move(command), asked, node);
 }
 
 http_answer revoked_answer(std::string_view body, std::string_view) {
@@ -123,13 +184,22 @@ page_result get_leases(const page_request& asked, const edge_backend& node) {
   if (!asked.name.empty())
     if (auto wrong = read_id(asked, id))
       return std::move(*wrong);
+  lease_store store;
+  if (auto response = find_lease_store(asked, node, id == 0, store))
+    return std::move(*response);
   msg::Query q;
+  if (!asked.keyspace.empty())
+    q.mutable_lease()->set_lease_key(store.key);
+  q.mutable_lease()->set_owner(store.owner);
   q.mutable_lease()->set_id(id);
   q.mutable_lease()->set_keys(id != 0);
   client_request r;
   if (auto wrong = read_consistency(asked.query, r.kind))
     return std::move(*wrong);
-  r.body = bytes_for(key_value_service, q.SerializeAsString(), node);
+  r.body = bytes_for(key_value_service, q.SerializeAsString(), *store.machine);
+  r.key = store.key;
+  if (!asked.keyspace.empty() && store.key.empty() && asked.query.find("shard") == nullptr)
+    return own_request{std::move(r), leases_of_all_shards};
   return r;
 }
 

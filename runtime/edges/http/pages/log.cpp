@@ -152,7 +152,7 @@ std::optional<failure> log_events(std::string& out, const feed_row& row, stream_
       break;
     wish.seen = std::to_string(entry.index);
     wish.next = std::pair{entry.index + 1, 0};
-    if (wish.key && entry.key != *wish.key)
+    if (entry.value.empty() || (wish.key && entry.key != *wish.key))
       continue;
     wish.progress.append(out, row, entry.value, [&](std::string& text) {
       std::string data;

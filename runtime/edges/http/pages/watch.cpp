@@ -110,7 +110,8 @@ std::optional<failure> key_events(std::string& out, const feed_row& row, stream_
   auto at = std::exchange(progress.next_item, 0);
   auto damaged_row = false;
   auto wrong = read_changes(changes, at, next, [&](const change& c) {
-    if (!wish.passing && (wish.key ? c.key == *wish.key : c.key.starts_with(wish.prefix))) {
+    // A change without a key is the placeholder of another shard's.
+    if (!wish.passing && !c.key.empty() && (wish.key ? c.key == *wish.key : c.key.starts_with(wish.prefix))) {
       if (progress.event_open) {
         out += ',';
       } else if (const auto last_part = revision_ends_in(changes, at)) {

@@ -179,7 +179,7 @@ TEST_CASE("a shard lists several keys although their values exceed its share") {
   CHECK(page.more());
 }
 
-TEST_CASE("a shard has no leases, and keeps its share of the history") {
+TEST_CASE("a shard has no leases below feature level 8, and keeps its share of the history") {
   shard one{10};
   std::vector<msg::Command> commands(5);
   commands[0].mutable_grant()->set_ttl(60);
