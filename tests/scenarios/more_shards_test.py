@@ -1,10 +1,15 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """A restore that gives a keyspace more shards."""
 import json
+import re
+import sys
 import unittest
 from urllib.parse import quote
 
-from cluster import Cluster, wait_until
+from cluster import BUILD, ROOT, TIMEOUT_SECONDS, Cluster, wait_until
+
+sys.path.insert(0, str(ROOT / "samples/python"))
+import quorate  # noqa: E402
 
 WAIT = "?wait=true&timeout_ms=60000"
 
@@ -28,14 +33,16 @@ class MoreShards(unittest.TestCase):
         return [{**entry, "ttl_ms": "ttl_ms" in entry} for entry in found]
 
     def stored_keys(self, keyspace):
-        return sum(shard.get("keys", -1000) for shard in self.nodes[0].ok("GET", "/keyspaces/" + keyspace).json()["shards"])
+        shards = self.nodes[0].ok("GET", "/keyspaces/" + keyspace).json()["shards"]
+        return all("keys" in shard for shard in shards) and sum(shard["keys"] for shard in shards)
 
     def test_keys_keep_their_values_revisions_and_ttls_and_are_stored_once(self):
         n1 = self.nodes[0]
         n1.ok("PUT", "/keyspaces/users" + WAIT, {"shards": 1})
         for i in range(60):
             key = quote(f"{{u{i % 20}}}/{i}")
-            n1.ok("PUT", f"/keyspaces/users/kv/{key}{WAIT}" + "&ttl_ms=3600000" * (i % 3 == 0), "v" * (1 + i * i))
+            ttl = "&ttl_ms=3600000" if i % 3 == 0 else ""
+            n1.ok("PUT", f"/keyspaces/users/kv/{key}{WAIT}{ttl}", "v" * (1 + i * i))
         before = self.entries("users")
         self.cli("keyspace", "backup", "users", "saved")
         self.fails("must be one of 1, 2, 4", "keyspace", "restore", "two", "saved", "--shards=3")
@@ -61,13 +68,15 @@ class MoreShards(unittest.TestCase):
         n1.ok("PUT", "/keyspaces/both" + WAIT, {"shards": 2, "machine": "services", "replicas": 1})
         n1.ok("PUT", "/keyspaces/both/kv/a" + WAIT, "kept")  # in shard 0 of 2, and 1 of 4
         self.cli("keyspace", "backup", "both", "saved-both")
-        first = json.loads((self.cluster.path / "saved-both/manifest.json").read_text())["files"][0]
+        saved = self.cluster.path / "saved-both"
+        first = (saved / json.loads((saved / "manifest.json").read_text())["files"][0]).read_bytes()
 
         def restore(query):
-            n1.ok("PUT", "/keyspaces/part/upload?upload=7", (self.cluster.path / "saved-both" / first).read_bytes())
+            n1.ok("PUT", "/keyspaces/part/upload?upload=7", first)
             return n1.request("POST", "/keyspaces/part/restore?upload=7&" + query)
 
-        for query in "shard=2&shards=4", "shard=0&shards=6", "shard=0&shards=1", "shard=4&shards=4", "shards=4", "shard=0":
+        for query in ("shard=2&shards=4", "shard=0&shards=6", "shard=0&shards=1", "shard=4&shards=4",
+                      "shards=4", "shard=0"):
             self.assertEqual(restore(query).status, 400, query)
         self.assertEqual(restore("shard=1&shards=4&dry_run=true").status, 200)
         self.assertEqual(n1.request("GET", "/keyspaces/part").status, 404)
@@ -75,6 +84,79 @@ class MoreShards(unittest.TestCase):
         restored = json.loads(self.cli("keyspace", "restore", "part", "saved-both").stdout)["restored"]
         self.assertLessEqual({1, 2, 3}, {one["shard"] for one in restored})
         self.assertEqual([entry["key"] for entry in self.entries("part")], ["a"])
+
+
+class Checkout(unittest.TestCase):
+    def launch(self, node):
+        return self.cluster.spawn(node.name, BUILD / "samples/checkout/checkout", "node", "store.conf",
+                                  node.name, node.name)
+
+    def start_mailer(self):
+        return self.cluster.spawn("mailer", sys.executable, "-B", ROOT / "samples/checkout/mailer.py",
+                                  PYTHONPATH=str(ROOT / "samples/python"),
+                                  **self.cluster.client_environment())
+
+    def cli(self, *arguments):
+        result = self.cluster.cli("--timeout=30s", *arguments)
+        self.assertEqual(result.returncode, 0, result)
+
+    def grow(self, keyspace, shards):
+        self.cli("--keyspace=" + keyspace, "actor", "pause")
+        self.cli("keyspace", "backup", keyspace, f"{keyspace}-{shards}")
+        self.cli("keyspace", "drop", keyspace)
+        self.cli("keyspace", "restore", keyspace, f"{keyspace}-{shards}", f"--shards={shards}")
+
+    def test_orders_in_every_stage_finish_once_while_both_keyspaces_grow_from_1_to_8_shards(self):
+        rows = ", ".join(f'{{ name = "{name}", shards = 1, machine = "services" }}'
+                         for name in ("checkouts", "amounts"))
+        self.cluster = self.enterContext(Cluster(settings=f"keyspaces = [{rows}]", tls=False))
+        (self.cluster.path / "store.conf").write_text(self.cluster.config())
+        processes = [self.launch(node) for node in self.cluster.nodes]
+        self.cluster.nodes[0].wait_until_ready()
+        for name in "checkouts", "amounts":
+            self.cluster.nodes[0].wait_until_stable(name)
+        client = self.enterContext(quorate.Cluster(*(node.address for node in self.cluster.nodes),
+                                                   identity=None, patience=TIMEOUT_SECONDS))
+        checkout = client.workflow("checkout")
+
+        def add(actor, name, amount):
+            return client.actor(actor).call("Add", {"name": str(name), "amount": amount})
+
+        def place(numbers):
+            for n in numbers:
+                checkout.start({"order": f"o{n}", "customer": str(n % 8), "item": str(n % 8), "price": 3})
+
+        def pay(numbers):
+            for n in numbers:
+                checkout.signal("Pay", {"order": f"o{n}"})
+
+        for name in range(8):
+            add("stock", name, 100)
+            add("payments", name, 100)
+        mailer = self.start_mailer()
+        place(range(16))
+        pay(range(4))
+        for n in range(4):
+            checkout.result(f"o{n}", TIMEOUT_SECONDS)
+        mailer.kill()
+        pay(range(4, 8))  # their mails wait
+        self.grow("amounts", 8)
+        place(range(16, 32))  # their questions wait in the outbox
+        pay(range(8, 20))
+        self.grow("checkouts", 2)
+        self.cli("--keyspace=amounts", "actor", "resume")
+        self.cli("--keyspace=checkouts", "actor", "resume")
+        self.grow("checkouts", 8)
+        self.cli("--keyspace=checkouts", "actor", "resume")
+        processes[0].kill()
+        self.start_mailer()
+        pay(range(20, 32))
+
+        self.assertEqual([checkout.result(f"o{n}", TIMEOUT_SECONDS) for n in range(32)], ["paid"] * 32)
+        self.assertEqual([(add("stock", name, 0), add("payments", name, 0)) for name in range(8)],
+                         [(96, 88)] * 8)
+        mails = set(re.findall(r"^mail (\S+) to \d: (o\d+)", self.cluster.log("mailer"), re.MULTILINE))
+        self.assertCountEqual([order for _, order in mails], [f"o{n}" for n in range(32)])
 
 
 class UnusedNodes(unittest.TestCase):
