@@ -589,7 +589,7 @@ class Cluster(_Store):
 
     def _ask(self, method: str, path: str, body: bytes | str | None, fields: Mapping[str, str],
              writes: bool) -> tuple[int, http.client.HTTPMessage, bytes]:
-        if path != "/actors":  # It takes no parameters.
+        if not re.fullmatch("/actors|/keyspaces/[^/]+/watch", path):  # These take no timeout.
             timeout_ms = min(max(int(self.timeout * 1000), 1), 60_000)
             path += ("&" if "?" in path else "?") + f"timeout_ms={timeout_ms}"
         payload = body.encode() if isinstance(body, str) else body

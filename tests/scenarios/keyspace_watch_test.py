@@ -124,3 +124,21 @@ class RunningCluster(CommandLine, unittest.TestCase):
         self.assertEqual({json.loads(line)["shard"] for line in self.lines("second", 12)}, {0, 1, 2, 3})
         self.client.drop_keyspace("users", force=True)
         self.assertEqual(printer.wait(TIMEOUT_SECONDS), 3)
+
+    def test_other_shards_go_on_while_one_is_down(self) -> None:
+        self.users = self.client.create_keyspace("single", shards=3, replicas=1)
+        shards = self.nodes[0].wait_until_stable("single")
+        lost = self.users.shard_of(KEYS[0])
+        [holder] = [node for node in self.nodes if [node.name] == shards[lost]["members"]]
+        others = [key for key in sorted(KEYS) if self.users.shard_of(key) != lost]
+        self.file.write_text(start := self.users.cursor())
+        self.write("1")
+        holder.kill()
+        self.stream("partial", "--keyspace=single", *self.command[1:])
+        with self.users.watch_all("k", start) as watch:
+            self.assertEqual(take(watch, len(others)), [(key, "1") for key in others])
+            self.assertEqual(len(self.lines("partial", len(others))), len(others))
+            holder.start()
+            rest = [change for change in rounds("1") if change[0] not in others]
+            self.assertEqual(take(watch, len(rest)), rest)
+        self.assertEqual(sorted(self.lines("partial", 12)), [f"put\t{key}\t1" for key in sorted(KEYS)])
