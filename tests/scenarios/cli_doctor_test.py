@@ -117,7 +117,7 @@ class Doctor(unittest.TestCase):
             self.assertEqual(self.expect(cluster, [])["warnings"][0]["check"], "diverged")
 
     def test_a_repaired_shard_is_a_warning(self):
-        with Cluster(tls=False) as cluster:
+        with Cluster() as cluster:
             first, second, _ = cluster.start()
             first.ok("PUT", "/keyspaces/users?timeout_ms=60000", {"shards": 1})
             first.wait_until_stable("users")
