@@ -260,7 +260,28 @@ private:
   std::int64_t split_revision_ = 0;
 };
 
+/// Plays a child whose record of the split has been changed, which turns off some of its rules.
+void play_mutant(const std::function<void(head&)>& mutate) {
+  kv_run run{1, 7};
+  run.play(15);
+  run.split(2, 0, 20);
+  run.store.change([&](machine_state& state) {
+    auto h = kvs::head_of(state);
+    mutate(h);
+    state.put(std::string{head_key}, encode(h));
+  });
+  run.play(20);
+}
+
 }  // namespace
+
+TEST_CASE("the split model notices reads that show foreign keys" * doctest::should_fail()) {
+  play_mutant([](head& h) { h.pruning = pruning_phase::leases; });
+}
+
+TEST_CASE("the split model notices a history that shows foreign changes" * doctest::should_fail()) {
+  play_mutant([](head& h) { h.split_revision = 0; });
+}
 
 TEST_CASE("each child of a split key-value store behaves as if it had only ever had its own keys") {
   for (std::uint32_t seed = 0; seed < 12; ++seed) {
