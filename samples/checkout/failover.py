@@ -10,6 +10,7 @@ from __future__ import annotations
 import argparse
 import contextlib
 import ctypes
+import http.client
 import os
 import re
 import signal
@@ -124,19 +125,23 @@ class Store(contextlib.ExitStack):
         paths = ("/keyspaces/checkouts/actors/backlog", "/keyspaces/amounts/actors/backlog", "/readyz?shards")
         deadline = time.monotonic() + TIMEOUT_SECONDS
         for name, endpoint in zip(NODES, self.endpoints):
-            with quorate.Cluster(endpoint, identity=None, patience=0.2) as node:
-                while not all(is_served(node, path) for path in paths):
+            for path in paths:
+                while problem := probe(endpoint, path):
                     self.check_running()
                     if time.monotonic() > deadline:
-                        raise Failure(f"{name} was not ready within {TIMEOUT_SECONDS} seconds")
+                        raise Failure(f"{name} was not ready within {TIMEOUT_SECONDS} seconds: {problem}")
                     time.sleep(0.05)
 
 
-def is_served(node: quorate.Cluster, path: str) -> bool:
+def probe(endpoint: str, path: str) -> str | None:
+    """Returns why the node does not serve this path, if it does not."""
     try:
-        return node.ask("GET", path)[0] == 200
-    except quorate.Unreachable:
-        return False
+        with contextlib.closing(http.client.HTTPConnection(endpoint, timeout=10)) as connection:
+            connection.request("GET", path)
+            response = connection.getresponse()
+            return None if response.status == 200 else f"{path}: {response.read().decode().strip()}"
+    except (OSError, http.client.HTTPException) as failure:
+        return f"{path}: {failure}"
 
 
 def add(cluster: quorate.Cluster, actor: str, name: str, amount: int) -> int:
