@@ -57,9 +57,20 @@ bool is_foreign_actor_row(const effect_wire::Pruning& pruning, const group_locat
   return key && shard_of(std::string{actor} + '/' + *key, at.shards) != at.shard;
 }
 
+/// Examines many keys, because an integer that other elements of a tuple follow can look like a string.
+bool has_keys_of_form(const store_view& rows, const std::string& prefix, collection_split::key_form form) {
+  auto fits = true;
+  std::size_t count = 0;
+  rows.scan(prefix, store_keys::end_of(prefix), [&](std::string_view key, std::string_view) {
+    fits = leading_message_key(key.substr(prefix.size()), form).has_value();
+    return fits && ++count < pruned_actor_rows_max;
+  });
+  return fits;
+}
+
 /// Adds to `obstacles` why the collection that begins with `row` cannot be divided, if so. Returns the key behind it.
-std::string check_first_row(std::span<const replicated_actor> actors, std::string_view row,
-                            std::vector<std::string>& obstacles) {
+std::string check_first_row(std::span<const replicated_actor> actors, const store_view& rows,
+                            std::string_view row, std::vector<std::string>& obstacles) {
   const auto name = row.substr(0, row.find('\0'));
   const auto* actor = find_actor(actors, name);
   if (actor == nullptr) {
@@ -83,7 +94,7 @@ std::string check_first_row(std::span<const replicated_actor> actors, std::strin
   if (rule == actor->splits.end())
     obstacles.push_back(described + " has no rule");
   else if (rule->how == collection_split::method::by_key &&
-           (!is_map || !leading_message_key(row.substr(prefix.size()), rule->keys)))
+           (!is_map || !has_keys_of_form(rows, prefix, rule->keys)))
     obstacles.push_back(described + " has no keys of the type that its split_by_key names");
   return store_keys::end_of(prefix);
 }
@@ -144,11 +155,16 @@ void prune_effect_row(machine_state& rows, effect_tables& tables, const group_lo
 
 status check_actor_rows(std::span<const replicated_actor> actors, const store_view& rows) {
   std::vector<std::string> obstacles;
-  for (std::string from{actor_rows_begin}; !from.empty() && obstacles.size() < named_obstacles_max;)
-    rows.scan(std::exchange(from, {}), {}, [&](std::string_view key, std::string_view) {
-      from = check_first_row(actors, key, obstacles);
+  for (std::string from{actor_rows_begin}; obstacles.size() < named_obstacles_max;) {
+    std::string first;
+    rows.scan(from, {}, [&](std::string_view key, std::string_view) {
+      first = key;
       return false;
     });
+    if (first.empty())
+      break;
+    from = check_first_row(actors, rows, first, obstacles);
+  }
   if (obstacles.empty())
     return {};
   return failure{errc::precondition_failed,

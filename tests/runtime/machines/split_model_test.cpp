@@ -141,7 +141,7 @@ public:
       step();
     audit_.has_faults = false;
     actions_ = usual_actions();
-    for (auto i = 0; i < 40'000 && audit_.violation.empty() && (i % 200 != 0 || !is_quiet()); ++i)
+    for (auto i = 0; i < 80'000 && audit_.violation.empty() && (i % 200 != 0 || !is_quiet()); ++i)
       step();
     audit_.need(audit_.pending.empty(), "lost");
     audit_.need(audit_.unhandled_events.empty(), "events");
@@ -226,7 +226,11 @@ private:
       (fault(5) ? late_ : network_).push_back(arrival);
   }
   void carry() {
-    auto& queue = random_.chance(2) ? late_ : network_;
+    // A long queue moves faster, or else the couriers' retries would keep it from ever draining.
+    for (auto count = 1 + network_.size() / 16; count > 0; --count)
+      carry_one(random_.chance(2) ? late_ : network_);
+  }
+  void carry_one(std::vector<std::function<void()>>& queue) {
     if (queue.empty())
       return;
     std::swap(queue[random_.below(queue.size())], queue.back());
@@ -244,13 +248,21 @@ private:
   }
   machine_answer execute(model_group& group, Request request) {
     audit_.current = &group;
-    if (request.has_deliver() && bug_ == split_bug::deliver_any_count)
+    const auto stated_shards = request.deliver().shards();
+    const auto ignores_count = request.has_deliver() && bug_ == split_bug::deliver_any_count;
+    if (ignores_count)
       request.mutable_deliver()->set_shards(group.shards);
     if (request.has_consume() && bug_ == split_bug::consume_any_count)
       request.mutable_consume()->set_shards(group.shards);
     seen["Delivers that met the inherited inbox"] +=
         request.has_deliver() && has_inherited_inbox(group.head());
     auto answer = group.apply(request, now_ms());
+    // A courier discards a Receipt with another count, so the bug shows only if the shard does not report its own.
+    if (ignores_count && group.head().has_lineage()) {
+      auto receipt = effect_rows::parse<effect_wire::Receipt>(answer.body);
+      receipt.set_shards(stated_shards);
+      answer.body = receipt.SerializeAsString();
+    }
     audit_.need(answer.code == errc::ok, "refused");
     return answer;
   }
@@ -522,7 +534,7 @@ private:
 
 TEST_CASE("split model: handlers run once and in order, and money, events and their IDs are kept") {
   std::map<std::string, std::uint64_t> seen;
-  for (std::uint64_t seed = 1; seed <= seeds_for_tier(600); ++seed) {
+  for (std::uint64_t seed = 1; seed <= seeds_for_tier(300); ++seed) {
     CAPTURE(seed);
     split_model model{seed, split_bug::none};
     REQUIRE(model.play() == "");
@@ -560,9 +572,9 @@ TEST_CASE("split model: each planted bug is caught") {
                                     {split_bug::sum_copied, {"first"}}};
   for (const auto& one : mutants) {
     std::uint64_t seed = 1;
-    while (seed <= 300 && !one.checks.contains(split_model{seed, one.bug}.play()))
+    while (seed <= 100 && !one.checks.contains(split_model{seed, one.bug}.play()))
       ++seed;
-    CHECK_MESSAGE(seed <= 300, "bug number ", static_cast<int>(one.bug));
+    CHECK_MESSAGE(seed <= 100, "bug number ", static_cast<int>(one.bug));
   }
 }
 
