@@ -105,6 +105,11 @@ workflow_wire::Report report_of(std::string_view key, workflow_wire::Run run, st
   run.clear_tail();
   run.clear_waiters();
   run.clear_result();
+  // A user who may only write gets a report too. The ID is the seed of the run's random numbers.
+  run.clear_id();
+  run.clear_caller();
+  run.clear_bytes();
+  run.clear_signal_bytes();
   *report.mutable_run() = std::move(run);
   return report;
 }
