@@ -82,10 +82,11 @@ public:
     return [] { return std::make_unique<key_value>(); };
   }
   [[nodiscard]] std::string machine() const override { return "key_value"; }
+  void run_in(const keyspace_spec&) override { in_keyspace_ = true; }
   [[nodiscard]] client_call write(prng& random, std::uint64_t number, std::uint64_t) override {
     kvs::msg::Command command;
     const auto id = static_cast<std::int64_t>(number) + 1;
-    if (random.chance(30)) {
+    if (!in_keyspace_ || random.chance(30)) {
       command.mutable_put()->set_key("t" + std::to_string(id));
       command.mutable_put()->set_ttl_ms(600'000);
       return {request_kind::write, command.put().key(), command.SerializeAsString()};
@@ -104,7 +105,9 @@ public:
   [[nodiscard]] client_call read(prng&) override { return read_all(); }
   [[nodiscard]] client_call read_all() override {
     kvs::msg::Query query;
-    query.mutable_lease()->set_lease_key("");
+    auto& all = *query.mutable_lease();
+    if (in_keyspace_)
+      all.set_lease_key("");
     return {request_kind::read, {}, query.SerializeAsString()};
   }
   [[nodiscard]] std::unique_ptr<check> make_check(verdict& result) override {
@@ -115,6 +118,7 @@ public:
 private:
   duration slack_;
   judged_lists& judged_;
+  bool in_keyspace_ = false;  ///< the simulator probes group 0 with another instance
   std::int64_t newest_ = 0;
 };
 

@@ -139,6 +139,12 @@ double random_fields::percent_set(const field& f) const {
   static const std::set<std::string> essential{"key", "name", "id", "ttl", "command", "answer", "leader"};
   if (essential.contains(f.lowercase_name()))
     return 96;
+  // Outside keyspaces, this field makes the store refuse a request for a lease.
+  if (f.name() == "lease_key")
+    return 5;
+  // Outside keyspaces, a request with one of these is refused.
+  if (f.name() == "lease_key" || f.name() == "owner")
+    return 12;
   if (f.cpp_type() == field::CPPTYPE_ENUM || name_has(f, "_end"))
     return 70;
   const auto names_data = f.cpp_type() == field::CPPTYPE_STRING || names_lease(f);

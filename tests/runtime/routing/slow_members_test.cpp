@@ -167,10 +167,9 @@ TEST_CASE("an overloaded shard still admits renewals and revocations of leases")
 
   timed_router r;
   r.reply(n1, report_of(queued));
-  auto request = request_for(1, "a");
-  request.body = payload{renewal.SerializeAsString()};
-  r.submit(request);
+  r.submit(request_for(1, renewal.SerializeAsString()));
   CHECK(r.answers().empty());
+  CHECK(r.called() == "n1");
 }
 
 TEST_CASE("lags follow the bytes that earlier releases read") {
