@@ -60,7 +60,7 @@ private:
 
   /// Wraps a callback so that it runs under the mutex, and only while the watch lasts with today's number of shards.
   template <class Function>
-  auto guarded(Function function) {
+  auto guarded(const Function& function) {
     return [self = shared_from_this(), shards = keyspace_.shards, function](const auto& result) {
       const std::lock_guard lock{self->mutex_};
       if (!self->ended_ && self->keyspace_.shards == shards)

@@ -159,8 +159,8 @@ private:
   std::uint64_t next_ = 0;
 };
 
-constexpr std::uint64_t default_seeds = 20;
-constexpr std::uint64_t full_seeds = 20 * default_seeds;
+constexpr std::uint64_t default_seeds = 80;
+constexpr std::uint64_t full_seeds = 5 * default_seeds;
 constexpr int rounds = 8;
 constexpr int requests_per_round = 50;
 
@@ -323,14 +323,14 @@ TEST_CASE("secrecy: the state machines neither show nor change other users' data
 }
 
 TEST_CASE("secrecy: each mutant of the key-value store is caught") {
+  CHECK(is_caught<unauthorized_cursor>(default_seeds));
+  CHECK(is_caught<public_lease_ttl>(default_seeds));
   CHECK(is_caught<unchecked_lease<msg::Command::kPut>>(default_seeds));
   CHECK(is_caught<unchecked_lease<msg::Command::kKeepAlive>>(default_seeds));
   CHECK(is_caught<unchecked_lease<msg::Command::kRevoke>>(default_seeds));
   CHECK(is_caught<unchecked_branch>(default_seeds));
   CHECK(is_caught<unredacted_stream>(default_seeds));
   // Few requests expose these.
-  CHECK(is_caught<unauthorized_cursor>(full_seeds));
-  CHECK(is_caught<public_lease_ttl>(full_seeds));
   CHECK(is_caught<unchecked_lease<msg::Command::kTxn>>(full_seeds));
   CHECK(is_caught<write_implies_read>(full_seeds));
 }

@@ -142,8 +142,7 @@ double random_fields::percent_set(const field& f) const {
   // Outside keyspaces, this field makes the store refuse a request for a lease.
   if (f.name() == "lease_key")
     return 5;
-  // Outside keyspaces, a request with one of these is refused.
-  if (f.name() == "lease_key" || f.name() == "owner")
+  if (f.name() == "owner")
     return 12;
   if (f.cpp_type() == field::CPPTYPE_ENUM || name_has(f, "_end"))
     return 70;

@@ -311,6 +311,7 @@ TEST_CASE("counts stay exact while a large shard is pruned in bounded steps and 
   kv_shard store;
   std::vector<std::string> keys;
   std::vector<msg::Command> puts;
+  puts.reserve(10'000);
   for (int i = 0; i < 10'000; ++i)
     puts.push_back(put_of(keys.emplace_back("{" + std::to_string(i % 500) + "}" + std::to_string(i)), "v"));
   store.execute(puts);
