@@ -14,3 +14,4 @@
 #include "runtime/encoding/hex.hpp"
 #include "runtime/machines/append_log_format.hpp"
 #include "runtime/machines/kv/requests.hpp"
+#include "runtime/shards/keyspace_cursor.hpp"
