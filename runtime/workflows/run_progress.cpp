@@ -196,7 +196,10 @@ void run_progress::set_timer() {
         run_.ended_ms() + (run_.retention_ms() != 0 ? run_.retention_ms()
                                                     : static_cast<std::uint64_t>(default_retention.count()));
   const auto wake_ms = due_ms == UINT64_MAX ? 0 : due_ms;
-  if (wake_ms == run_.wake_ms())
+  // An earlier timer stays, and sets the next one when it is due. A run that waits in a loop then rarely changes its timer.
+  // That of an ended run erases it, and so must be exact.
+  const auto wakes_earlier = !has_ended(run_) && now_ms_ < run_.wake_ms() && run_.wake_ms() < wake_ms;
+  if (wake_ms == run_.wake_ms() || wakes_earlier)
     return;
   run_.set_wake_ms(wake_ms);
   if (wake_ms == 0)

@@ -68,6 +68,24 @@ TEST_CASE("early signals wait in order, and a receive ends at its timeout") {
   CHECK(o.result("a") == "xy!z");
 }
 
+TEST_CASE("the timer of an earlier wait does not end a later one") {
+  office o{[](const Begin&, quorate::flow& flow) {
+    auto beats = 0;
+    while (flow.receive<Say>(1h))
+      ++beats;
+    return std::to_string(beats);
+  }};
+  o.start("a");
+  for (auto i = 0; i < 3; ++i) {
+    o.cluster.skip(50min);
+    REQUIRE(o.cluster.call(o.runs, Say{"a", "beat"}));
+  }
+  o.cluster.skip(59min);
+  CHECK(o.show("a").status == quorate::run_status::running);
+  o.cluster.skip(1min);
+  CHECK(o.result("a") == "3");
+}
+
 TEST_CASE("time and random numbers are the same in each replay") {
   office o{[](const Begin&, quorate::flow& flow) {
     const auto began = flow.now();
