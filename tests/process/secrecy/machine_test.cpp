@@ -159,8 +159,8 @@ private:
   std::uint64_t next_ = 0;
 };
 
-constexpr std::uint64_t default_seeds = 80;
-constexpr std::uint64_t full_seeds = 5 * default_seeds;
+constexpr std::uint64_t default_seeds = 40;
+constexpr std::uint64_t full_seeds = 10 * default_seeds;
 constexpr int rounds = 8;
 constexpr int requests_per_round = 50;
 

@@ -187,9 +187,12 @@ void random_fields::set(google::protobuf::Message& message, const field& f, int 
 
 void random_fields::fill(google::protobuf::Message& message, int depth) {
   const auto& type = *message.GetDescriptor();
-  for (int i = 0; i < type.oneof_decl_count(); ++i)
-    if (!chance(1))
+  for (int i = 0; i < type.oneof_decl_count(); ++i) {
+    // An optional field is a oneof of its own.
+    const auto& first = *type.oneof_decl(i)->field(0);
+    if (first.name() == "lease_key" ? chance(percent_set(first)) : !chance(1))
       set(message, choose(*type.oneof_decl(i)), depth);
+  }
   for (int i = 0; i < type.field_count(); ++i) {
     const auto& f = *type.field(i);
     if (f.containing_oneof() != nullptr || (f.message_type() != nullptr && depth >= nesting_max))
