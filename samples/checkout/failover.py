@@ -101,6 +101,15 @@ class Store(contextlib.ExitStack):
             process.kill()
             process.wait()
 
+    def exit_on_signal(self, number: int, _: object) -> None:
+        """Raises nothing, because Python drops an exception that interrupts a destructor."""
+        for process in self.processes.values():
+            if process.returncode is None:
+                with contextlib.suppress(OSError):
+                    os.kill(process.pid, signal.SIGKILL)
+                    os.waitpid(process.pid, 0)
+        os._exit(128 + number)
+
     def log(self, name: str) -> str:
         return (self.folder / f"{name}.log").read_text(errors="replace")
 
@@ -209,11 +218,11 @@ def main() -> None:
     parser.add_argument("program", type=Path, help="the checkout program")
     parser.add_argument("folder", type=Path, help="a new directory for the nodes' data and logs")
     arguments = parser.parse_args()
-    for ending in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
-        signal.signal(ending, lambda number, _: sys.exit(128 + number))
     try:
         arguments.folder.mkdir(parents=True)
         with Store(arguments.folder) as store:
+            for ending in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+                signal.signal(ending, store.exit_on_signal)
             run(store, arguments.program.absolute())
     except (Failure, OSError, quorate.Refused, quorate.RunFailed, quorate.Unreachable) as failure:
         sys.exit(f"checkout: {failure}")
