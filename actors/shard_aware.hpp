@@ -30,8 +30,7 @@ public:
 
   /// Returns why `state` cannot be divided among more shards. The default always refuses.
   [[nodiscard]] virtual status check_split(const store_view& /*state*/) const {
-    return failure{errc::precondition_failed,
-                   "its state machine does not override shard_aware::check_split, so it cannot divide its rows"};
+    return failure{errc::precondition_failed, "its state machine does not override shard_aware::check_split"};
   }
   /// Called once on the new shard's copy, before its first command, to record that it has foreign rows. From then on, no
   /// command or query may see them. The copy may itself have unpruned rows of an earlier split. The work must be bounded.

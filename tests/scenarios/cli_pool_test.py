@@ -45,7 +45,7 @@ class PoolCommands(unittest.TestCase):
         with ScriptedServer((200, '{"shards":[{"shard":0},{"shard":1}]}'), (200, '{"count":1}')) as node:
             result = quorate(f"--endpoints={node.address}", "--keyspace=k", "pool", "reset-fences", "billing")
         self.assertEqual(result.stdout, b"2\n")
-        self.assertEqual(node.requests[-1][0], "/keyspaces/k/pools/billing/fences?shard=1")
+        self.assertEqual(node.requests[-1][0], "/keyspaces/k/pools/billing/fences?shard=1&shards=2")
 
     def doctor(self, metrics: str, level: int = 8) -> tuple[list[Any], int]:
         """Returns the findings about pools, and the number of requests for /pools."""

@@ -182,7 +182,7 @@ TEST_CASE("the built-in machines allow in a shard what touches one routing key")
   CHECK(write({"alice"}) == errc::ok);
   command.mutable_put()->set_ttl_ms(0);
   command.mutable_put()->set_lease(7);
-  CHECK(write({"alice"}) == errc::cross_shard);
+  CHECK(write({"alice"}) == errc::no_such_lease);
   command.mutable_grant()->set_ttl(5);
   command.mutable_grant()->set_id(7);
   CHECK(write({"alice"}) == errc::cross_shard);

@@ -89,7 +89,7 @@ TEST_CASE("the bank's questions and workflows keep their invariants under every 
   const bank_options how{.workflows = true};
   auto reached = explore_bank(
       10, [](std::uint64_t seed) { return any_faults(seed, protocol_of(seed).name); }, how);
-  for (const auto& [event, count] : explore_bank(4, unsteady, how))
+  for (const auto& [event, count] : explore_bank(12, unsteady, how))
     reached[event] += count;
   if (run_options_of_environment().counted)
     return;
