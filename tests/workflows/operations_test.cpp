@@ -2,6 +2,10 @@
 // Cancelling, stopping, upgrading, listing and erasing runs.
 #include "tests/workflows/program.hpp"
 
+#ifdef __SANITIZE_ADDRESS__
+#include <sanitizer/lsan_interface.h>
+#endif
+
 namespace workflows_test {
 
 namespace {
@@ -131,6 +135,10 @@ TEST_CASE("an upgrade keeps each run's version, and finds a release that replays
 }
 
 TEST_CASE("a function that catches the interruption cannot go on") {
+#ifdef __SANITIZE_ADDRESS__
+  // The only way out of the endless loop skips the destructors of the function's variables.
+  const __lsan::ScopedDisabler leaks_expected;
+#endif
   office o{[](const Begin& begin, quorate::flow& flow) -> std::string {
     flow.receive<Nudge>();
     for (auto attempt = 0; begin.number == 0 || attempt < 3; ++attempt) {
