@@ -10,6 +10,7 @@
 #include "runtime/handle/worker_leases.hpp"
 #include "runtime/handle/worker_tracker.hpp"
 #include "runtime/machines/actor_machine.hpp"
+#include "runtime/shards/shard_ancestry.hpp"
 #include "runtime/shards/shard_count.hpp"
 #include "runtime/shards/shard_scope.hpp"
 
@@ -17,7 +18,6 @@
 #include <caf/event_based_actor.hpp>
 
 #include <algorithm>
-#include <bit>
 #include <deque>
 #include <list>
 #include <map>
@@ -453,7 +453,7 @@ private:
   /// Replaces each lane by those of the shards that have its keys now.
   void divide_lanes(std::uint32_t shards) {
     const auto factor = shards / lanes_.size();
-    if (shards % lanes_.size() != 0 || !std::has_single_bit(factor))
+    if (!descends_from(shards, lanes_.size()))
       return end({errc::no_such_keyspace, "the keyspace was created again with " + std::to_string(shards) +
                                               " shards; call consume again"});
     // Calls and callbacks refer to the old lanes, which a swap leaves in place.

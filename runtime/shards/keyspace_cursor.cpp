@@ -2,10 +2,10 @@
 #include "runtime/shards/keyspace_cursor.hpp"
 
 #include "actors/ensure.hpp"
+#include "runtime/shards/shard_ancestry.hpp"
 #include "runtime/shards/shard_limits.hpp"
 
 #include <algorithm>
-#include <bit>
 #include <charconv>
 #include <cinttypes>
 #include <cstdio>
@@ -60,14 +60,13 @@ status keyspace_cursor::fit(std::uint64_t keyspace_id, std::uint32_t shards) {
     return failure{errc::no_such_keyspace,
                    "The cursor belongs to another keyspace, or to an earlier one of this name. "
                    "Take a new cursor, and read the keys again."};
-  const auto descendants = shards / this->shards();
-  if (shards % this->shards() != 0 || !std::has_single_bit(descendants))
+  if (!descends_from(shards, this->shards()))
     return failure{errc::compacted, "The cursor has " + std::to_string(this->shards()) +
                                         " shards, but the keyspace has " + std::to_string(shards) +
                                         ". Take a new cursor, and read the keys again."};
   std::vector<std::int64_t> expanded;
   for (const auto revision : revisions_)
-    expanded.insert(expanded.end(), descendants, revision);
+    expanded.insert(expanded.end(), shards / this->shards(), revision);
   revisions_ = std::move(expanded);
   return {};
 }
