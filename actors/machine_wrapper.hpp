@@ -156,6 +156,13 @@ public:
   [[nodiscard]] status check_split(const store_view& state) const override {
     return in_shard_ != nullptr ? in_shard_->check_split(state) : shard_aware::check_split(state);
   }
+  [[nodiscard]] status prepare_split(machine_state& state) const override {
+    return in_shard_ != nullptr ? in_shard_->prepare_split(state) : shard_aware::check_split(state);
+  }
+  void cancel_split(machine_state& state) const override {
+    if (in_shard_ != nullptr)
+      in_shard_->cancel_split(state);
+  }
   void inherit(machine_state& state, std::uint32_t earlier_shards) const override {
     if (in_shard_ != nullptr)
       in_shard_->inherit(state, earlier_shards);

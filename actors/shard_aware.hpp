@@ -3,14 +3,12 @@
 #pragma once
 
 #include "actors/errors.hpp"
+#include "actors/state_machine.hpp"
 
 #include <cstdint>
 #include <string_view>
 
 namespace quorate {
-
-class machine_state;
-class store_view;
 
 /// A second base class for a `state_machine`. Most machines run in a shard unchanged and do not need it.
 class shard_aware {
@@ -32,9 +30,15 @@ public:
   [[nodiscard]] virtual status check_split(const store_view& /*state*/) const {
     return failure{errc::precondition_failed, "its state machine does not override shard_aware::check_split"};
   }
+  /// Called through the log before a shard splits while it serves. Unless it refuses, the state must stay divisible until
+  /// `cancel_split` or `inherit`. Override both if a command could make `check_split` refuse, and reject such commands meanwhile.
+  /// A refusal must change nothing. It may be called again without a cancellation in between.
+  [[nodiscard]] virtual status prepare_split(machine_state& state) const { return check_split(state); }
+  /// Undoes `prepare_split`.
+  virtual void cancel_split(machine_state& /*state*/) const {}
   /// Called once on the new shard's copy, before its first command, to record that it has foreign rows. From then on, no
   /// command or query may see them. The copy may itself have unpruned rows of an earlier split. The work must be bounded.
-  /// \pre `check_split` accepted the state, and the number of shards is `earlier_shards` times a power of two above 1
+  /// \pre `check_split` or `prepare_split` accepted the state, and the number of shards is `earlier_shards` times a power of two above 1
   virtual void inherit(machine_state& /*state*/, std::uint32_t /*earlier_shards*/) const {}
   /// Whether `prune` has work left. Called from any thread, and only in a keyspace that has been split.
   [[nodiscard]] virtual bool needs_pruning(const store_view& /*state*/) const { return false; }

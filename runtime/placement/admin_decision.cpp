@@ -383,6 +383,9 @@ admin_decision decide_admin(const keyspace_admin& request, bool configured, cons
     return judge.drain(request.node, request.force, request.resume);
   case keyspace_admin::action::cancel_drain:
     return judge.cancel_drain(request.node);
+  case keyspace_admin::action::split:
+  case keyspace_admin::action::cancel_split:
+    break;
   case keyspace_admin::action::await_removal:
     break;
   }

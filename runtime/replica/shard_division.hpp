@@ -4,6 +4,7 @@
 #pragma once
 
 #include "actors/state_machine.hpp"
+#include "runtime/shards/shards.pb.h"
 
 #include <variant>
 
@@ -21,5 +22,16 @@ struct shard_descendant {
                                                               const store_view& ancestor,
                                                               std::uint32_t earlier_shards,
                                                               const shard_descendant& descendant);
+
+/// What turns a copy of a sealed parent's store into its child's.
+struct child_state {
+  store_batch changes;
+  log_index next;  ///< at which the child's log begins
+};
+
+/// The resulting store depends only on the state at the seal, however many batches the parent has executed since.
+/// Fails if the parent has not been sealed in favour of this child, or if the machine throws.
+[[nodiscard]] std::variant<child_state, failure>
+state_of_child(const machine_factory& make_machine, const store_view& parent, const shards::Shard& child);
 
 }  // namespace quorate

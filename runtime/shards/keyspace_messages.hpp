@@ -85,6 +85,10 @@ struct keyspace_admin {
     /// Fails with invalid_command if the node is not being drained.
     await_removal,
     cancel_drain,  ///< keeps `node` in the cluster; does nothing unless it is draining
+    /// Raises the number of shards to `keyspace.shards()`, or doubles it if that is 0. `force` overrides a worker of an
+    /// earlier release.
+    split,
+    cancel_split,  ///< gives up the doublings that are not yet ordered
   };
   token id;
   action what = action::put;

@@ -18,6 +18,8 @@ struct start_shard {
   shard_row row;
   epoch_id retired_below;  ///< an earlier replica on this node may have voted in the epochs below this one
   bool paused = false;     ///< see shard_runner::set_paused
+  /// Unless the group has a store already, clone that of `row->parent()`, which runs here and has executed its seal.
+  bool from_parent = false;
 };
 QUORATE_LOCAL_MESSAGE(start_shard, node)
 
@@ -43,7 +45,8 @@ struct shard_assignment {
   std::set<node_id> unreachable;  ///< of the holders
   /// Bytes per second that the replica may copy while it catches up as a new replica. 0: it must wait for its turn.
   std::uint64_t copy_bytes = 0;
-  bool paused = false;  ///< for lack of disk space
+  bool paused = false;    ///< for lack of disk space
+  bool may_seal = false;  ///< it is this parent's turn on this node
 };
 QUORATE_LOCAL_MESSAGE(shard_assignment, replica)
 
@@ -60,6 +63,12 @@ struct shard_progress {
   std::vector<node_id> members = {};  ///< of the newest epoch
   shard_load load = {};
   bool behind = false;  ///< it has not caught up with the other replicas since its start or its last pause
+  // From the record's wire::Split:
+  std::uint64_t split_step = 0;
+  bool prepared = false;
+  std::string split_refusal = {};
+  group_id first_child = {};  ///< 0 unless it has executed a seal
+  bool pruning = false;       ///< it has foreign rows, or no state yet
   friend bool operator==(const shard_progress&, const shard_progress&) = default;
 };
 QUORATE_LOCAL_MESSAGE(shard_progress, reconciler)

@@ -13,6 +13,9 @@ namespace quorate {
 /// The feature level from which a keyspace can get more shards.
 inline constexpr std::uint32_t shard_split_level = 8;
 
+/// The number of a child's first epoch.
+inline constexpr std::uint64_t first_epoch_of_child = 1;
+
 /// Whether `shards` is `earlier` times 1, 2, 4, ... All keys of a shard then come from one earlier shard.
 [[nodiscard]] constexpr bool descends_from(std::uint64_t shards, std::uint64_t earlier) {
   return earlier != 0 && shards % earlier == 0 && std::has_single_bit(shards / earlier);

@@ -2,6 +2,7 @@
 #include "runtime/shards/shard_map.hpp"
 
 #include "runtime/shards/map_keys.hpp"
+#include "runtime/shards/shard_ancestry.hpp"
 
 #include <algorithm>
 
@@ -92,8 +93,30 @@ const keyspace_entry* shard_map::find(std::string_view keyspace) const {
 }
 
 shard_row shard_map::find(group_id group) const {
-  const auto found = std::ranges::lower_bound(rows_, group.value, {}, &shards::Shard::group);
-  return found != rows_.end() && (*found)->group() == group.value ? *found : nullptr;
+  for (const auto* list : {&rows_, &parents_})
+    if (const auto found = std::ranges::lower_bound(*list, group.value, {}, &shards::Shard::group);
+        found != list->end() && (*found)->group() == group.value)
+      return *found;
+  return nullptr;
+}
+
+shard_row shard_map::unsealed_parent(const shards::Shard& child) const {
+  const auto parent = child.parent() != 0 ? find(group_id{child.parent()}) : nullptr;
+  return parent && !parent->ended() ? parent : nullptr;
+}
+
+bool shard_map::is_succeeded(const shards::Shard& parent) const {
+  const auto needs_parent = [&](std::uint32_t group) {
+    const auto child = find(group_id{group});
+    return child && (child->lost() || child->stable_epoch() <= first_epoch_of_child);
+  };
+  return parent.ended() && !needs_parent(parent.first_child()) && !needs_parent(parent.first_child() + 1);
+}
+
+bool shard_map::is_splitting(const keyspace_entry& keyspace) const {
+  return keyspace.settings.split_to() != 0 || std::ranges::any_of(parents_, [&](const shard_row& parent) {
+           return parent->keyspace() == keyspace.settings.name() && !is_succeeded(*parent);
+         });
 }
 
 bool shard_map::was_removed(group_id group) const {

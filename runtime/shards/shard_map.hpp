@@ -50,6 +50,7 @@ public:
   }
   /// Null if there is none.
   [[nodiscard]] const keyspace_entry* find(std::string_view keyspace) const;
+  /// Also finds parents.
   [[nodiscard]] shard_row find(group_id group) const;
   /// Whether the group once had a row and has none now: its keyspace was dropped, or a restore replaced it.
   [[nodiscard]] bool was_removed(group_id group) const;
@@ -68,10 +69,19 @@ public:
   [[nodiscard]] bool is_unheard(node_id node) const;
   /// Whether the node's disk was full at the last update.
   [[nodiscard]] bool is_full(node_id node) const;
-  /// The rows that list the node as a holder, by group ID.
+  /// The rows that list the node as a holder, including parents, by group ID.
   [[nodiscard]] std::vector<shard_row> held_by(node_id node) const;
-  /// All rows, by group ID.
+  /// The shards of all keyspaces, by group ID.
   [[nodiscard]] const std::vector<shard_row>& rows() const { return rows_; }
+  /// The rows that splits have taken out of `rows` and not yet removed, by group ID.
+  [[nodiscard]] const std::vector<shard_row>& parents() const { return parents_; }
+  /// The parent that may still serve this shard's keys, because the map does not show its seal. Null if there is none.
+  [[nodiscard]] shard_row unsealed_parent(const shards::Shard& child) const;
+  /// Whether the parent is sealed, and each child has run with a majority or has been replaced. It then only answers
+  /// repeated requests.
+  [[nodiscard]] bool is_succeeded(const shards::Shard& parent) const;
+  /// Whether the keyspace is to get more shards, or has a parent that is not succeeded.
+  [[nodiscard]] bool is_splitting(const keyspace_entry& keyspace) const;
   [[nodiscard]] const shards::Head& head() const { return head_; }
 
 private:
@@ -89,6 +99,7 @@ private:
   std::uint64_t history_ = 0;
   std::map<std::string, keyspace_entry, std::less<>> keyspaces_;
   std::vector<shard_row> rows_;
+  std::vector<shard_row> parents_;
   std::shared_ptr<const past> past_ = std::make_shared<const past>();
 };
 
@@ -96,6 +107,9 @@ using shared_map = std::shared_ptr<const shard_map>;
 
 [[nodiscard]] bool is_holder(const shards::Shard& row, node_id node);
 [[nodiscard]] bool is_target(const shards::Shard& row, node_id node);
+[[nodiscard]] inline bool is_parent(const shards::Shard& row) {
+  return row.first_child() != 0;
+}
 /// Whether the shard has finished its current plan.
 [[nodiscard]] inline bool is_stable(const shards::Shard& row) {
   return row.stable_plan() == row.plan();
