@@ -97,6 +97,11 @@ std::pair<caf::actor, caf::actor> two_passers(const loop_system& s, std::atomic<
   const caf::actor two = s.system->spawn<io_bound<passer>>(s.loop, heard);
   caf::anon_send(one, two);
   caf::anon_send(two, one);
+  // A new actor stays on CAF's scheduler until its mailbox is empty. The only worker runs this after both.
+  const auto left_scheduler = std::make_shared<std::promise<void>>();
+  auto has_left = left_scheduler->get_future();
+  s.system->spawn([left_scheduler] { left_scheduler->set_value(); });
+  REQUIRE(has_left.wait_for(10s) == std::future_status::ready);
   return {one, two};
 }
 
