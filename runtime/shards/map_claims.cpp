@@ -6,6 +6,9 @@
 #include "actors/wording.hpp"
 #include "runtime/shards/map_commands.hpp"
 #include "runtime/shards/map_identity.hpp"
+#include "runtime/shards/map_split.hpp"
+#include "runtime/shards/map_split_claims.hpp"
+#include "runtime/shards/shard_ancestry.hpp"
 
 #include <algorithm>
 
@@ -16,12 +19,8 @@ namespace {
 /// More batches than a lost history can have had. The plans of this history must be above all of its plans.
 constexpr std::uint64_t lost_versions_max = std::uint64_t{1} << 40;
 
-/// The keyspace that a claimed group belongs in.
-struct claim_place {
-  std::string keyspace;
-  std::uint64_t id = 0;
-  bool creates = false;  ///< instead of any keyspace that has the name now
-};
+/// More steps than a claim needs to double a keyspace from 1 shard to the limit, and to place its group.
+constexpr unsigned claim_steps_max = 32;
 
 shards::Keyspace claimed_settings(const shards::Shard& row) {
   shards::Keyspace settings;
@@ -43,7 +42,7 @@ bool is_well_formed(const shards::Claim& claim) {
   const auto& row = claim.row();
   return row.group() != 0 && row.group() != UINT32_MAX && row.shard() < row.shards() &&
          !is_placeholder(row) && !check_keyspace(claimed_settings(row)) && !claim.members().empty() &&
-         claim.members_size() <= static_cast<int>(limits::members_max);
+         claim.members_size() <= static_cast<int>(limits::members_max) && has_valid_relatives(claim);
 }
 
 bool has_shape_of(const shards::Keyspace& settings, const shards::Shard& row) {
@@ -79,7 +78,8 @@ bool needs_new_plan(const shards::Shard& row, const shards::Claim& claim) {
          !std::ranges::is_permutation(row.target(), claim.members(), {}, &wire::Member::id);
 }
 
-std::optional<claim_place> place_of_unknown_group(const shard_map& map, const shards::Shard& row) {
+claim_step step_for_unknown_group(const shard_map& map, const shards::Claim& claim) {
+  const auto& row = claim.row();
   const auto own_id = claimed_identity(map, row);
   auto id = own_id;
   for (std::size_t tried = 0; tried <= limits::keyspaces_max; ++tried, id = hash_bytes(id, "again") | 1) {
@@ -87,23 +87,20 @@ std::optional<claim_place> place_of_unknown_group(const shard_map& map, const sh
                                         [](const auto& one) { return identity_of(one.second.settings); });
     if (same == map.keyspaces().end())
       break;
-    const auto& [settings, rows] = same->second;
-    if (settings.dropping())
-      return std::nullopt;
-    if (!has_shape_of(settings, row))
-      continue;
-    if (const auto& slot = *rows[row.shard()];
-        slot.lost() && (is_placeholder(slot) || slot.first().plan() < row.first().plan()))
-      return claim_place{settings.name(), id};
+    if (same->second.settings.dropping())
+      return {};
+    if (auto step = step_into_keyspace(map, same->second, claim))
+      return std::move(*step);
   }
   const auto* named = map.find(row.keyspace());
   // The lost history has dropped that keyspace, and created this one.
   if (named != nullptr && id == own_id && named->settings.created() < row.first().plan() &&
       std::ranges::all_of(named->shards, &shards::Shard::lost))
-    return claim_place{row.keyspace(), id, true};
+    return {claim_step::action::plan, row.keyspace(), id, true};
   if (map.keyspaces().size() >= limits::keyspaces_max)
-    return std::nullopt;
-  return claim_place{named == nullptr ? row.keyspace() : free_name_like(map, row.keyspace()), id, true};
+    return {};
+  return {claim_step::action::plan, named == nullptr ? row.keyspace() : free_name_like(map, row.keyspace()),
+          id, true};
 }
 
 /// The members of the claimed epoch, without any whose ID this history has given to another disk.
@@ -124,19 +121,36 @@ std::vector<wire::Member> claimed_members(const shards::Claim& claim, const clus
   return members;
 }
 
-std::optional<claim_place> place_of_claim(const shard_map& map, const wire::Epoch& record,
-                                          const shards::Claim& claim) {
-  const group_id group{claim.row().group()};
-  if (record.level() < shard_claims_level || !is_well_formed(claim) || map.was_removed(group))
-    return std::nullopt;
-  const auto row = map.find(group);
-  if (row && (!row->lost() || row->dropping() || is_placeholder(*row) || !needs_new_plan(*row, claim)))
-    return std::nullopt;
-  if (claimed_members(claim, nodes_in(record)).empty())
-    return std::nullopt;
-  if (row)
-    return claim_place{row->keyspace(), identity_of(map.find(row->keyspace())->settings)};
-  return place_of_unknown_group(map, claim.row());
+claim_step step_for_group(const shard_map& map, const shards::Claim& claim) {
+  const auto row = map.find(group_id{claim.row().group()});
+  if (!row)
+    return step_for_unknown_group(map, claim);
+  if (row->dropping())
+    return {};
+  claim_step plan{claim_step::action::plan, row->keyspace(),
+                  identity_of(map.find(row->keyspace())->settings)};
+  // Only the placeholder of a child can have the ID of a real group.
+  if (is_placeholder(*row)) {
+    const auto is_same = row->parent() != 0 && row->parent() == claim.row().parent() &&
+                         row->shard() == claim.row().shard() && row->shards() == claim.row().shards();
+    return is_same ? plan : claim_step{};
+  }
+  if (auto step = step_for_known_group(map, *row, claim))
+    return std::move(*step);
+  return needs_new_plan(*row, claim) ? plan : claim_step{};
+}
+
+claim_step next_claim_step(const shard_map& map, const wire::Epoch& record, const shards::Claim& claim) {
+  if (record.level() < shard_claims_level || !is_well_formed(claim) ||
+      map.was_removed(group_id{claim.row().group()}))
+    return {};
+  auto step = step_for_group(map, claim);
+  // A group 0 from before the upgrade cannot hold a split, so such claims wait for the level to be raised again.
+  const auto needs_split = shows_split(claim) || step.what != claim_step::action::plan;
+  if (step.what == claim_step::action::wait || (needs_split && record.level() < shard_split_level) ||
+      claimed_members(claim, nodes_in(record)).empty())
+    return {};
+  return step;
 }
 
 void skip_lost_versions(map_editor& editor, const shards::Claim& claim) {
@@ -150,38 +164,27 @@ void skip_lost_versions(map_editor& editor, const shards::Claim& claim) {
   editor.edit_head().set_offset_history(history);
 }
 
-}  // namespace
-
-bool is_new_claim(const shard_map& map, const wire::Epoch& record, const shards::Claim& claim) {
-  return place_of_claim(map, record, claim).has_value();
-}
-
-void take_claim(map_editor& editor, const shards::Claim& claim) {
-  const auto place = place_of_claim(editor.map(), editor.record(), claim);
-  if (!place)
-    return;
-  skip_lost_versions(editor, claim);
-  if (place->creates) {
-    if (editor.map().find(place->keyspace) != nullptr)
-      editor.erase(place->keyspace);
+void plan_claimed_group(map_editor& editor, const shards::Claim& claim, const claim_step& step) {
+  if (step.creates) {
+    if (editor.map().find(step.keyspace) != nullptr)
+      editor.erase(step.keyspace);
     auto settings = claimed_settings(claim.row());
-    settings.set_name(place->keyspace);
-    settings.set_id(place->id);
+    settings.set_name(step.keyspace);
+    settings.set_id(step.id);
     editor.put_without_data(settings);
   }
-  const auto& settings = editor.map().find(place->keyspace)->settings;
+  const auto& settings = editor.map().find(step.keyspace)->settings;
   const group_id group{claim.row().group()};
-  const auto known = editor.map().find(group);
-  auto row = known ? *known : claim.row();
+  const auto before = editor.map().find(group);
+  const auto known = before && !is_placeholder(*before);
+  auto row = known ? *before : claim.row();
   if (!known) {
     editor.adopt_group(group);
-    if (place->keyspace != keyspace_of_machine(row))
+    if (step.keyspace != keyspace_of_machine(row))
       row.set_original_keyspace(std::string{keyspace_of_machine(row)});
     else
       row.clear_original_keyspace();
-    row.set_keyspace(place->keyspace);
-    row.set_protocol(settings.protocol());
-    *row.mutable_options() = settings.options();
+    row.set_keyspace(step.keyspace);
     row.set_lost(true);
     row.clear_dropping();
     row.clear_ended();
@@ -190,8 +193,13 @@ void take_claim(map_editor& editor, const shards::Claim& claim) {
     row.clear_stable_members();
   }
   ENSURE(row.lost() && row.stable_members().empty(), "a claim changes a shard that serves");
-  row.set_keyspace_id(place->id);
+  row.set_keyspace_id(step.id);
   row.set_level(std::min(std::max(row.level(), claim.row().level()), editor.record().level()));
+  row.set_protocol(settings.protocol());
+  *row.mutable_options() = settings.options();
+  // A new step keeps the seals of the lost history from being ordered.
+  row.set_split_step(settings.split_to() != 0 || (known && is_parent(row)) ? editor.version() : 0);
+  row.clear_prepared();
   row.set_plan(editor.version());
   row.clear_stable_plan();
   row.set_stable_epoch(claim.epoch());
@@ -201,7 +209,48 @@ void take_claim(map_editor& editor, const shards::Claim& claim) {
     if (!is_holder(row, node_id{member.id()}))
       *row.add_holders() = member;
   }
-  editor.put(std::move(row));
+  if (known)
+    editor.put(std::move(row));
+  else
+    put_claimed_row(editor, std::move(row), claim);
+}
+
+void take_claim_step(map_editor& editor, const shards::Claim& claim, const claim_step& step) {
+  const group_id group{claim.row().group()};
+  switch (step.what) {
+  case claim_step::action::plan:
+    return plan_claimed_group(editor, claim, step);
+  case claim_step::action::lose:
+    return mark_lost(editor, *editor.map().find(group));
+  case claim_step::action::double_keyspace:
+    return double_shards(editor, step.keyspace);
+  case claim_step::action::link:
+    return link_children(editor, *editor.map().find(step.parent), step.first_child);
+  case claim_step::action::seal:
+    return take_seal(editor, claim, claimed_members(claim, editor.nodes()));
+  case claim_step::action::set_aside:
+    editor.adopt_group(group);
+    return editor.mark_replaced(group);
+  case claim_step::action::wait:
+    break;
+  }
+}
+
+}  // namespace
+
+bool is_new_claim(const shard_map& map, const wire::Epoch& record, const shards::Claim& claim) {
+  return next_claim_step(map, record, claim).what != claim_step::action::wait;
+}
+
+void take_claim(map_editor& editor, const shards::Claim& claim) {
+  for (unsigned taken = 0; taken < claim_steps_max; ++taken) {
+    const auto step = next_claim_step(editor.map(), editor.record(), claim);
+    if (step.what == claim_step::action::wait)
+      return;
+    if (taken == 0)
+      skip_lost_versions(editor, claim);
+    take_claim_step(editor, claim, step);
+  }
 }
 
 std::string why_lost(const shards::Shard& row, const cluster_nodes& nodes) {

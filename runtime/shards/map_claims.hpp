@@ -24,7 +24,7 @@ inline constexpr std::uint32_t shard_claims_level = 6;
 
 /// Gives the claimed group a lost row with a new plan, unless the map has removed the group or knows better. A group or a
 /// keyspace that the map does not know is added. It takes the place of an older one that is lost, and otherwise goes into a
-/// keyspace "NAME-recovered", so a claim never displaces a shard that serves.
+/// keyspace "NAME-recovered", so a claim never displaces a shard that serves. For splits, see map_split_claims.hpp.
 void take_claim(map_editor& editor, const shards::Claim& claim);
 
 /// What a lost row waits for, and the remedies. \pre row.lost()

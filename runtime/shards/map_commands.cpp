@@ -9,17 +9,16 @@
 #include "runtime/shards/map_claims.hpp"
 #include "runtime/shards/map_editor.hpp"
 #include "runtime/shards/map_restore.hpp"
+#include "runtime/shards/map_split.hpp"
+#include "runtime/shards/shard_ancestry.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <span>
 
 namespace quorate {
 
 namespace {
-
-failure outdated_map() {
-  return {errc::epoch_changed, "the shard map changed while this request was prepared; retry it"};
-}
 
 std::span<const std::uint32_t> span_of(const google::protobuf::RepeatedField<std::uint32_t>& ids) {
   return {ids.data(), static_cast<std::size_t>(ids.size())};
@@ -49,6 +48,7 @@ status create_keyspace(map_editor& editor, const shards::Command::Create& comman
     return outdated_map();
   if (static_cast<std::uint32_t>(command.targets_size()) != settings.shards())
     return failure{errc::invalid_command, "a new keyspace needs a list of nodes for each shard"};
+  settings.clear_split_from();
   settings = editor.new_keyspace(std::move(settings));
   editor.put(settings);
   std::uint32_t shard = 0;
@@ -91,12 +91,14 @@ status change_keyspace(map_editor& editor, const shards::Keyspace& wanted) {
   };
   const auto same_protocol = settings.protocol() == wanted.protocol() &&
                              std::ranges::equal(settings.options(), wanted.options(), is_same);
-  if (same_protocol && settings.replicas() == wanted.replicas())
+  const auto auto_shards = wanted.auto_shards() && editor.record().level() >= shard_split_level;
+  if (same_protocol && settings.replicas() == wanted.replicas() && settings.auto_shards() == auto_shards)
     return {};
   // A drain that was ordered just before needs the nodes that stay to suffice.
   if (wanted.replicas() > std::max(settings.replicas(), staying_holders(editor)))
     return outdated_map();
   settings.set_replicas(wanted.replicas());
+  settings.set_auto_shards(auto_shards);
   settings.set_protocol(wanted.protocol());
   *settings.mutable_options() = wanted.options();
   if (auto wrong = check_keyspace(settings))
@@ -111,6 +113,14 @@ status change_keyspace(map_editor& editor, const shards::Keyspace& wanted) {
   return {};
 }
 
+/// The shards and the parents of a keyspace.
+std::vector<shard_row> groups_of_keyspace(const shard_map& map, const std::string& name) {
+  auto rows = map.find(name)->shards;
+  std::ranges::copy_if(map.parents(), std::back_inserter(rows),
+                       [&](const shard_row& parent) { return parent->keyspace() == name; });
+  return rows;
+}
+
 void drop_keyspace(map_editor& editor, const shards::Command::Drop& command) {
   const auto* found = editor.map().find(command.name());
   if (found == nullptr || found->settings.created() != command.created())
@@ -119,10 +129,10 @@ void drop_keyspace(map_editor& editor, const shards::Command::Drop& command) {
     return editor.erase(command.name());
   if (found->settings.dropping())
     return;
-  auto [settings, rows] = *found;
+  auto settings = found->settings;
   settings.set_dropping(true);
   editor.put(settings);
-  for (const auto& before : rows) {
+  for (const auto& before : groups_of_keyspace(editor.map(), command.name())) {
     auto row = *before;
     row.set_dropping(true);
     editor.put(std::move(row));
@@ -132,7 +142,7 @@ void drop_keyspace(map_editor& editor, const shards::Command::Drop& command) {
 status move_shard(map_editor& editor, const shards::Command::Move& move) {
   const auto before = editor.map().find(group_id{move.group()});
   if (!before || before->lost() || before->dropping() || move.level() < before->level() ||
-      move.level() > editor.record().level())
+      move.level() > editor.record().level() || is_pinned_by_split(editor.map(), *before))
     return outdated_map();
   const auto resolved = editor.resolve(span_of(move.target()), *before);
   if (const auto* wrong = std::get_if<failure>(&resolved))
@@ -184,33 +194,44 @@ status apply_plan(map_editor& editor, const shards::Command::Plan& plan) {
   return {};
 }
 
+void finish_reported_plan(map_editor& editor, shards::Shard row, std::uint64_t epoch) {
+  row.set_stable_plan(row.plan());
+  row.set_stable_epoch(epoch);
+  *row.mutable_holders() = row.target();
+  row.clear_stable_members();
+  for (const auto& node : row.target())
+    row.add_stable_members(node.id());
+  if (row.lost())
+    row.set_votes_from(epoch);
+  row.set_lost(false);
+  editor.put(row);
+  update_relatives(editor, row, row.first_child());
+}
+
 void apply_report(map_editor& editor, const shards::Report& report) {
   if (report.has_claim())
     return take_claim(editor, report.claim());
-  const auto before = editor.map().find(group_id{report.group()});
+  const group_id group{report.group()};
+  const auto before = editor.map().find(group);
   if (!before || (before->lost() && before->target().empty()))
     return;
   // An earlier plan's epoch may already be sealed by the current plan, whose nodes must stay holders.
-  const auto finished = report.plan() == before->plan() && !is_stable(*before);
-  const auto ended = report.ended() && before->dropping() && !before->ended();
-  if (!finished && !ended)
+  if (report.plan() == before->plan() && !is_stable(*before))
+    finish_reported_plan(editor, *before, report.epoch());
+  apply_split_report(editor, report);
+  if (!report.ended() || before->ended())
     return;
-  auto row = *before;
-  if (finished) {
-    row.set_stable_plan(row.plan());
-    row.set_stable_epoch(report.epoch());
-    *row.mutable_holders() = row.target();
-    row.clear_stable_members();
-    for (const auto& node : row.target())
-      row.add_stable_members(node.id());
-    if (row.lost())
-      row.set_votes_from(report.epoch());
-    row.set_lost(false);
-  }
-  row.set_ended(row.ended() || ended);
-  editor.put(std::move(row));
-  if (ended && std::ranges::all_of(editor.map().find(before->keyspace())->shards, &shards::Shard::ended))
-    editor.erase(before->keyspace());
+  auto row = *editor.map().find(group);
+  // Any other seal needs a claim, which names the members.
+  const auto sealed = is_parent(row) && !row.lost() && report.first_child() == row.first_child();
+  if (!sealed && !row.dropping())
+    return;
+  row.set_ended(true);
+  editor.put(row);
+  update_relatives(editor, row, report.first_child());
+  if (row.dropping() &&
+      std::ranges::all_of(groups_of_keyspace(editor.map(), row.keyspace()), &shards::Shard::ended))
+    editor.erase(row.keyspace());
 }
 
 /// Whether the nodes that stay after this drain are enough for every keyspace's replicas.
@@ -260,6 +281,10 @@ status dispatch_map_command(map_editor& editor, const shards::Command& command) 
     return drain_nodes(editor, command.drain());
   case shards::Command::kRestore:
     return restore_shard(editor, command.restore());
+  case shards::Command::kSplit:
+  case shards::Command::kDoubling:
+  case shards::Command::kFinish:
+    return execute_split_command(editor, command);
   case shards::Command::kReports:
     editor.keep_plans_valid();
     for (const auto& report : command.reports().list())
@@ -358,15 +383,14 @@ void lose_all_shards(const shard_map& map, const wire::Epoch& record, store_batc
   if (map.version() == 0)
     return;
   map_editor editor{map, record, map.version()};
-  for (const auto& before : map.rows()) {
-    auto row = *before;
-    row.set_lost(true);
-    row.clear_upload();
-    row.clear_target();
-    row.clear_holders();
-    row.clear_stable_members();
-    editor.put(std::move(row));
-  }
+  for (const auto* list : {&map.rows(), &map.parents()})
+    for (const auto& before : *list) {
+      auto row = *before;
+      row.clear_upload();
+      row.clear_target();
+      row.clear_holders();
+      mark_lost(editor, std::move(row));
+    }
   editor.edit_head().clear_draining();
   editor.edit_head().clear_health();
   static_cast<void>(std::move(editor).finish(writes));

@@ -5,6 +5,7 @@
 #include "actors/limits.hpp"
 #include "runtime/shards/map_identity.hpp"
 #include "runtime/shards/map_keys.hpp"
+#include "runtime/shards/shard_ancestry.hpp"
 
 #include <algorithm>
 
@@ -61,31 +62,32 @@ std::variant<std::vector<wire::Member>, failure> map_editor::resolve(std::span<c
   return members;
 }
 
-std::uint32_t map_editor::next_group() {
+std::uint32_t map_editor::next_groups(std::uint32_t count) {
   auto& head = edit_head();
   const auto continues = !head.groups().empty() && head.history() == map_.history();
   auto group = continues ? head.groups().rbegin()->to() : first_group_of(map_.history());
   const auto is_given = [&](const shards::Head::Groups& range) {
-    return range.from() <= group && group < range.to();
+    return range.from() < group + count && group < range.to();
   };
   while (std::ranges::any_of(head.groups(), is_given))
     ++group;
   if (!continues || group != head.groups().rbegin()->to())
     head.add_groups()->set_from(group);
-  head.mutable_groups()->rbegin()->set_to(group + 1);
+  head.mutable_groups()->rbegin()->set_to(group + count);
   head.set_history(map_.history());
   return group;
 }
 
 shards::Shard map_editor::new_row(const shards::Keyspace& keyspace, std::uint32_t shard,
-                                  std::span<const wire::Member> members) {
+                                  std::span<const wire::Member> members, group_id group) {
   shards::Shard row;
   row.set_keyspace(keyspace.name());
   row.set_shard(shard);
   row.set_shards(keyspace.shards());
   row.set_split_from(keyspace.split_from());
   row.set_machine(keyspace.machine());
-  row.set_group(next_group());
+  row.set_split_step(keyspace.split_to() != 0 ? version_ : 0);
+  row.set_group(group != group_id{} ? group.value : next_groups(1));
   row.set_plan(version_);
   row.set_stable_plan(version_);
   row.set_protocol(keyspace.protocol());
@@ -118,6 +120,12 @@ shards::Shard map_editor::new_row(const shards::Keyspace& keyspace, std::uint32_
 shards::Keyspace map_editor::new_keyspace(shards::Keyspace settings) const {
   settings.set_dropping(false);
   settings.set_created(version_);
+  settings.clear_split_to();
+  settings.clear_split_forced();
+  settings.clear_split_refusal();
+  settings.clear_split_ms();
+  if (record_.level() < shard_split_level)
+    settings.clear_auto_shards();
   if (record_.level() < keyspace_identity_level)
     return settings;
   // Disk IDs are random, so no other cluster computes the same number.
@@ -173,6 +181,13 @@ void map_editor::disown_group(group_id group) {
     keep(range.from(), std::min(range.to(), group.value));
     keep(std::max(range.from(), group.value + 1), range.to());
   }
+  // The last range says where this history continues, even if it is empty.
+  if (const auto& ranges = map_.head().groups();
+      !ranges.empty() && (kept.empty() || kept.rbegin()->to() != ranges.rbegin()->to())) {
+    auto& last = *kept.Add();
+    last.set_from(ranges.rbegin()->to());
+    last.set_to(last.from());
+  }
   *edit_head().mutable_groups() = std::move(kept);
 }
 
@@ -203,39 +218,63 @@ void map_editor::put(const shards::Keyspace& settings) {
   entry.shards.resize(settings.shards());
 }
 
+void map_editor::put_without_rows(const shards::Keyspace& settings) {
+  erase_rows(map_.rows_, settings.name());
+  map_.keyspaces_.at(settings.name()).shards.clear();
+  put(settings);
+}
+
 void map_editor::put(shards::Shard row) {
   auto& keyspace = map_.keyspaces_.at(row.keyspace());
   row.set_version(version_);
+  row.set_split_forced(row.split_step() != 0 && (is_parent(row) || keyspace.settings.split_forced()));
   if (is_stable(row) && static_cast<std::uint32_t>(row.target_size()) >= keyspace.settings.replicas())
     row.clear_upload();
   advertise_features(*row.mutable_target(), keyspace.settings);
   for (auto& holder : *row.mutable_holders())
     holder.clear_protocols();
   const auto stored = std::make_shared<const shards::Shard>(std::move(row));
-  auto& slot = keyspace.shards.at(stored->shard());
-  if (slot && slot->group() != stored->group()) {
-    const group_id replaced{slot->group()};
-    edit_past().replaced.insert(replaced);
-    writes_.put(map_keys::of(map_keys::replaced, replaced), {});
-    writes_.erase(map_keys::of(map_keys::row, replaced));
-    std::erase(map_.rows_, slot);
+  if (!is_parent(*stored)) {
+    auto& slot = keyspace.shards.at(stored->shard());
+    if (slot && slot->group() != stored->group()) {
+      mark_replaced(group_id{slot->group()});
+      writes_.erase(map_keys::of(map_keys::row, group_id{slot->group()}));
+      std::erase(map_.rows_, slot);
+    }
+    slot = stored;
   }
-  slot = stored;
-  const auto place = std::ranges::lower_bound(map_.rows_, stored->group(), {}, &shards::Shard::group);
-  if (place != map_.rows_.end() && (*place)->group() == stored->group())
+  auto& list = is_parent(*stored) ? map_.parents_ : map_.rows_;
+  const auto place = std::ranges::lower_bound(list, stored->group(), {}, &shards::Shard::group);
+  if (place != list.end() && (*place)->group() == stored->group())
     *place = stored;
   else
-    map_.rows_.insert(place, stored);
+    list.insert(place, stored);
   writes_.put(map_keys::of(map_keys::row, group_id{stored->group()}), stored->SerializeAsString());
 }
 
+void map_editor::mark_replaced(group_id group) {
+  edit_past().replaced.insert(group);
+  writes_.put(map_keys::of(map_keys::replaced, group), {});
+}
+
+void map_editor::erase_parent(group_id group) {
+  writes_.erase(map_keys::of(map_keys::row, group));
+  std::erase_if(map_.parents_, [&](const shard_row& row) { return row->group() == group.value; });
+}
+
+void map_editor::erase_rows(std::vector<shard_row>& list, const std::string& keyspace) {
+  const auto belongs = [&](const shard_row& row) { return row->keyspace() == keyspace; };
+  for (const auto& row : list)
+    if (belongs(row))
+      writes_.erase(map_keys::of(map_keys::row, group_id{row->group()}));
+  std::erase_if(list, belongs);
+}
+
 void map_editor::erase(const std::string& keyspace) {
-  const auto entry = map_.keyspaces_.find(keyspace);
-  for (const auto& row : entry->second.shards)
-    writes_.erase(map_keys::of(map_keys::row, group_id{row->group()}));
+  erase_rows(map_.rows_, keyspace);
+  erase_rows(map_.parents_, keyspace);
   writes_.erase(map_keys::of(map_keys::keyspace, keyspace));
-  std::erase_if(map_.rows_, [&](const shard_row& row) { return row->keyspace() == keyspace; });
-  map_.keyspaces_.erase(entry);
+  map_.keyspaces_.erase(map_.keyspaces_.find(keyspace));
   // Members update it only while there are keyspaces.
   if (map_.keyspaces_.empty())
     map_.head_.clear_health();

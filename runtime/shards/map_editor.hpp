@@ -13,6 +13,17 @@ namespace quorate {
   return index.next().value + map.head().version_offset();
 }
 
+/// The failure of a command that was made from an earlier version of the map.
+[[nodiscard]] inline failure outdated_map() {
+  return {errc::epoch_changed, "the shard map changed while this request was prepared; retry it"};
+}
+
+/// The `sessions_from` of a group that begins with another group's state. It separates their session IDs.
+[[nodiscard]] inline std::uint64_t first_session_of(group_id group) {
+  constexpr unsigned shift = 18;
+  return std::uint64_t{group.value} << shift;
+}
+
 /// The steps that the map's commands are made of. Nothing reaches the store before `finish`, so a command
 /// that fails halfway changes nothing.
 /// Invariant: after `finish`, loading the store yields the returned map.
@@ -33,9 +44,11 @@ public:
   /// invalid_command.
   [[nodiscard]] std::variant<std::vector<wire::Member>, failure> resolve(std::span<const std::uint32_t> ids,
                                                                          const shards::Shard& row = {}) const;
-  /// Returns a stable row with a new group ID, whose first epoch has `members`.
+  /// Returns a stable row whose first epoch has `members`. Without `group`, it gets a new group ID.
   [[nodiscard]] shards::Shard new_row(const shards::Keyspace& keyspace, std::uint32_t shard,
-                                      std::span<const wire::Member> members);
+                                      std::span<const wire::Member> members, group_id group = {});
+  /// Gives out `count` contiguous group IDs, and returns the first.
+  [[nodiscard]] std::uint32_t next_groups(std::uint32_t count);
 
   /// Returns the settings of a keyspace that this change creates.
   [[nodiscard]] shards::Keyspace new_keyspace(shards::Keyspace settings) const;
@@ -44,11 +57,16 @@ public:
 
   /// Adds a keyspace or replaces its settings. A new one needs a `put` for each of its rows.
   void put(const shards::Keyspace& settings);
-  /// Stores the row with this change's version. If its shard had another group, that group counts as
+  /// Replaces the settings of a keyspace and removes its shards, each of which then needs a `put`. Parents stay.
+  void put_without_rows(const shards::Keyspace& settings);
+  /// Stores the row with this change's version. Unless it is a parent, another group that its shard had counts as
   /// replaced.
   void put(shards::Shard row);
-  /// Removes the keyspace and its rows. \pre it exists
+  /// Removes the keyspace and its rows, including parents. \pre it exists
   void erase(const std::string& keyspace);
+  void erase_parent(group_id group);
+  /// Has the replicas of a group without a row set aside instead of erased.
+  void mark_replaced(group_id group);
   /// The head, to be changed.
   [[nodiscard]] shards::Head& edit_head();
 
@@ -65,7 +83,7 @@ public:
   [[nodiscard]] shared_map finish(store_batch& writes) &&;
 
 private:
-  [[nodiscard]] std::uint32_t next_group();
+  void erase_rows(std::vector<shard_row>& list, const std::string& keyspace);
   [[nodiscard]] shard_map::past& edit_past();
 
   shard_map map_;

@@ -6,6 +6,8 @@
 #include "runtime/shards/map_claims.hpp"
 #include "runtime/shards/map_commands.hpp"
 #include "runtime/shards/map_identity.hpp"
+#include "runtime/shards/map_split.hpp"
+#include "runtime/shards/shard_ancestry.hpp"
 
 #include <algorithm>
 #include <array>
@@ -14,9 +16,6 @@
 namespace quorate {
 
 namespace {
-
-/// The group's ID, shifted by this, separates its session IDs from those of the groups that it replaces.
-constexpr unsigned session_offset_shift = 18;
 
 /// Whether the keyspace is still the one that the command was prepared for. One that did not exist then may have been
 /// created by the restore of another shard of the same backup.
@@ -39,7 +38,7 @@ status check_restore(const map_editor& editor, const shards::Command::Restore& c
   if (command.replaces() == 0)
     return check_restorable(map, editor.record(), backup, command.shard());
   const auto judged = map.find(group_id{command.replaces()});
-  const auto still_holds = judged && judged->keyspace() == backup.name() &&
+  const auto still_holds = judged && !is_parent(*judged) && judged->keyspace() == backup.name() &&
                            judged->shard() == command.shard() && judged->lost() == command.was_lost();
   return check_restorable(map, backup, command.shard(), !still_holds);
 }
@@ -68,6 +67,10 @@ status check_restorable(const shard_map& map, const shards::Keyspace& backup, st
   const auto& settings = existing->settings;
   if (settings.dropping())
     return failure{errc::keyspace_exists, name + " is being dropped; restore it when it is gone"};
+  if (settings.split_from() != 0 && settings.shards() > backup.shards() &&
+      descends_from(settings.shards(), backup.shards()) && settings.machine() == backup.machine())
+    return failure{errc::keyspace_exists, name + " has been split since the backup; restore with --shards=" +
+                                              std::to_string(settings.shards())};
   if (settings.shards() != backup.shards() || settings.machine() != backup.machine())
     return failure{errc::keyspace_exists,
                    name + " has another number of shards or another machine than the backup; "
@@ -110,6 +113,10 @@ status restore_shard(map_editor& editor, const shards::Command::Restore& command
     editor.put_without_data(editor.new_keyspace(backup));
 
   const auto before = editor.map().find(backup.name())->shards[command.shard()];
+  // Its replicas could otherwise return, and serve the keys of the restored shard.
+  const auto parent = editor.map().unsealed_parent(*before);
+  if (parent)
+    fence_parent(editor, *parent);
   auto row =
       editor.new_row(editor.map().find(backup.name())->settings, command.shard(), std::get<0>(members));
   if (backup.split_from() != 0)
@@ -118,17 +125,24 @@ status restore_shard(map_editor& editor, const shards::Command::Restore& command
   first.set_number(command.epoch());
   first.set_start(command.start());
   first.set_numbers_from(command.numbers_from());
-  first.set_sessions_from(std::uint64_t{row.group()} << session_offset_shift);
+  first.set_sessions_from(first_session_of(group_id{row.group()}));
   // The row starts with a plan to finish, so it becomes stable only if the node has loaded the snapshot.
   first.set_plan(row.plan() - 1);
   row.set_stable_plan(first.plan());
   row.set_stable_epoch(first.number());
   row.set_upload(command.upload());
   editor.put(std::move(row));
+  std::vector replaced{before};
+  if (parent && remaining_children(editor.map(), *parent).empty()) {
+    editor.erase_parent(group_id{parent->group()});
+    editor.mark_replaced(group_id{parent->group()});
+    replaced.push_back(parent);
+  }
   // No replica is known, so the operator was not warned of a loss. Replicas that return later can still claim their group.
-  if (editor.record().level() >= shard_claims_level && before->lost() && before->holders().empty() &&
-      !is_placeholder(*before))
-    editor.disown_group(group_id{before->group()});
+  for (const auto& gone : replaced)
+    if (editor.record().level() >= shard_claims_level && gone->lost() && gone->holders().empty() &&
+        (!is_placeholder(*gone) || gone->parent() != 0))
+      editor.disown_group(group_id{gone->group()});
   return {};
 }
 

@@ -20,7 +20,8 @@ inline constexpr std::uint32_t judged_restore_level = 6;
                                       std::uint32_t shard, bool serves);
 
 /// Gives the shard a new group, whose first epoch has only the node with the uploaded snapshot. A keyspace
-/// that does not exist is created, with all its other shards lost.
+/// that does not exist is created, with all its other shards lost. An unsealed parent of the shard becomes lost for good,
+/// with its other child, and is set aside once that is restored too.
 [[nodiscard]] status restore_shard(map_editor& editor, const shards::Command::Restore& command);
 
 }  // namespace quorate

@@ -14,6 +14,17 @@ std::string shard_name(const shards::Shard& row) {
   return "shard " + std::to_string(row.shard()) + " of the keyspace " + row.keyspace();
 }
 
+/// The rows of the groups that serve the keys: an unsealed parent stands in for its children, which do not run yet.
+std::vector<shard_row> rows_with_state(const shard_map& map) {
+  std::vector<shard_row> rows;
+  for (const auto& row : map.rows())
+    if (const auto parent = map.unsealed_parent(*row); !parent)
+      rows.push_back(row);
+    else if (row->group() == parent->first_child())
+      rows.push_back(parent);
+  return rows;
+}
+
 /// Whether the members that `counts` accepts are a majority.
 template <class Predicate>
 bool majority_of_members(const shard_health& health, Predicate counts) {
@@ -69,7 +80,7 @@ bool few_nodes_receive(const shard_map& map, const cluster_nodes& nodes) {
 std::optional<shard_obstacle> majority_at_risk(const shard_view& view, const std::set<node_id>& leaving) {
   const shard_judge judge{view};
   std::optional<shard_obstacle> found;
-  for (const auto& row : view.map->rows()) {
+  for (const auto& row : rows_with_state(*view.map)) {
     // A shard that is being restored has acknowledged nothing that its backup lacks.
     if (row->dropping() || row->upload() != 0 ||
         std::ranges::none_of(leaving, [&](node_id node) { return is_holder(*row, node); }))
@@ -95,7 +106,7 @@ awaited_replicas replicas_awaited(const shard_view& view, node_id node, awaited_
     return holder.id() < node.value && holder.name() == self.name();
   };
   awaited_replicas out;
-  for (const auto& row : view.map->rows()) {
+  for (const auto& row : rows_with_state(*view.map)) {
     const auto rebuilding = !only_routes && std::ranges::any_of(row->holders(), is_predecessor);
     const auto assigned = is_target(*row, node);
     if (row->dropping() || (!rebuilding && !assigned))
@@ -130,7 +141,7 @@ bool most_holders_are_impaired(const shard_view& view) {
   };
   std::set<node_id> holders;
   std::set<node_id> impaired;
-  for (const auto& row : view.map->rows()) {
+  for (const auto& row : rows_with_state(*view.map)) {
     if (row->dropping())
       continue;
     const auto health = judge.health_of(*row);

@@ -42,7 +42,10 @@ std::variant<shard_map, failure> shard_map::load(const store_view& view) {
           parse_map_row(*row, value) ? map.keyspaces_.find(row->keyspace()) : map.keyspaces_.end();
       if (entry == map.keyspaces_.end() || row->shard() >= entry->second.shards.size())
         return false;
-      entry->second.shards[row->shard()] = row;
+      if (is_parent(*row))
+        map.parents_.push_back(row);
+      else
+        entry->second.shards[row->shard()] = row;
     }
     return true;
   };
@@ -69,10 +72,13 @@ std::optional<std::uint64_t> shard_map::version_in(const store_view& view) {
                                                                      : std::nullopt;
 }
 
-shard_map shard_map::of(std::uint64_t version, std::vector<keyspace_entry> keyspaces, std::uint64_t history) {
+shard_map shard_map::of(std::uint64_t version, std::vector<keyspace_entry> keyspaces, std::uint64_t history,
+                        std::vector<shard_row> parents) {
   shard_map map;
   map.head_.set_version(version);
   map.history_ = history;
+  map.parents_ = std::move(parents);
+  std::ranges::sort(map.parents_, {}, &shards::Shard::group);
   for (auto& entry : keyspaces) {
     auto name = entry.settings.name();
     map.keyspaces_.insert_or_assign(std::move(name), std::move(entry));
@@ -102,7 +108,9 @@ shard_row shard_map::find(group_id group) const {
 
 shard_row shard_map::unsealed_parent(const shards::Shard& child) const {
   const auto parent = child.parent() != 0 ? find(group_id{child.parent()}) : nullptr;
-  return parent && !parent->ended() ? parent : nullptr;
+  // After a recovery, claims may have put the two groups into different keyspaces.
+  const auto names_child = parent && is_parent(*parent) && parent->keyspace() == child.keyspace();
+  return names_child && !parent->ended() ? parent : nullptr;
 }
 
 bool shard_map::is_succeeded(const shards::Shard& parent) const {
@@ -149,9 +157,13 @@ bool shard_map::is_full(node_id node) const {
 
 std::vector<shard_row> shard_map::held_by(node_id node) const {
   std::vector<shard_row> held;
-  for (const auto& row : rows_)
-    if (is_holder(*row, node))
-      held.push_back(row);
+  for (const auto* list : {&rows_, &parents_}) {
+    const auto sorted = std::ssize(held);
+    for (const auto& row : *list)
+      if (is_holder(*row, node))
+        held.push_back(row);
+    std::ranges::inplace_merge(held, held.begin() + sorted, {}, &shards::Shard::group);
+  }
   return held;
 }
 

@@ -39,9 +39,9 @@ public:
   [[nodiscard]] static std::variant<shard_map, failure> load(const store_view& view);
   /// The version of the map in the store, without reading the rest. Nothing if its row is damaged.
   [[nodiscard]] static std::optional<std::uint64_t> version_in(const store_view& view);
-  /// A map with only these keyspaces, for a client that received them from a node.
+  /// A map with only these keyspaces and parents, for a client that received them from a node.
   [[nodiscard]] static shard_map of(std::uint64_t version, std::vector<keyspace_entry> keyspaces,
-                                    std::uint64_t history = 0);
+                                    std::uint64_t history = 0, std::vector<shard_row> parents = {});
 
   /// Rises with each batch that changes the map (see `version_at`); 0 if none has.
   [[nodiscard]] std::uint64_t version() const { return head_.version(); }
