@@ -121,6 +121,8 @@ inline std::string dump(const shard_map& map) {
     for (const auto& row : keyspace.shards)
       out += row->SerializeAsString() + (map.find(group_id{row->group()}) == row ? "" : "not indexed");
   }
+  for (const auto& parent : map.parents())
+    out += parent->SerializeAsString();
   return out + std::to_string(map.rows().size());
 }
 
