@@ -198,6 +198,10 @@ private:
   }
 
   void take(lane& one, const feed_part& part) {
+    // A wait without a key does not know the count that its shard refers to.
+    if (const auto shards = shard_count_in(part.code, part.why.view());
+        shards != 0 && !is_consumer() && (!setup_.entity || setup_.entity->has_key()))
+      return divide_lanes(shards);
     const auto may_recover =
         is_consumer() && (part.code == errc::compacted || part.code == errc::no_such_keyspace ||
                           shard_count_in(part.code, part.why.view()) != 0);
@@ -450,12 +454,14 @@ private:
 
   // --- more shards -------------------------------------------------------------------------------
 
-  /// Replaces each lane by those of the shards that have its keys now.
+  /// Replaces each lane by those of the shards that have its keys now. A reader of an entity keeps a single lane.
   void divide_lanes(std::uint32_t shards) {
-    const auto factor = shards / lanes_.size();
-    if (!descends_from(shards, lanes_.size()))
+    const auto earlier =
+        setup_.entity ? lanes_.front().shard.shards : static_cast<std::uint32_t>(lanes_.size());
+    if (!descends_from(shards, earlier))
       return end({errc::no_such_keyspace, "the keyspace was created again with " + std::to_string(shards) +
-                                              " shards; call consume again"});
+                                              " shards; " +
+                                              (is_consumer() ? "call consume again" : "subscribe again")});
     // Calls and callbacks refer to the old lanes, which a swap leaves in place.
     auto& parents = divided_.emplace_back();
     parents.swap(lanes_);
@@ -466,7 +472,9 @@ private:
       setup_.connection->unfollow(parent.stream);
     }
     for (std::uint32_t shard = 0; shard < shards; ++shard) {
-      auto& parent = parents[shard / factor];
+      if (setup_.entity && shard != shard_of(setup_.actor + '/' + setup_.entity->key(), shards))
+        continue;
+      auto& parent = parents[setup_.entity ? 0 : ancestor_shard(shard, shards, earlier)];
       auto& child = lanes_.emplace_back(setup_.concurrency, setup_.attempts_max);
       child.shard = actor_shard(parent.shard.keyspace, shard, shards);
       child.epoch = parent.epoch;
@@ -484,6 +492,10 @@ private:
     auto& earlier = *std::exchange(one.predecessor, nullptr);
     ENSURE(one.calls == 1 && one.window.empty(), "a lane has begun before its predecessor has ended");
     one.calls = one.stale_calls = 0;
+    if (!is_consumer()) {
+      one.window.advance(earlier.window.done());
+      return follow(one);
+    }
     if (one.epoch == 0 || one.epoch != earlier.epoch)
       return;
     effect_wire::Request::Consume progress;

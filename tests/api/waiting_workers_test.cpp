@@ -4,10 +4,12 @@
 #include "runtime/effects/event_table.hpp"
 #include "runtime/handle/event_reader.hpp"
 #include "runtime/shards/shard_count.hpp"
+#include "runtime/shards/shard_scope.hpp"
 #include "runtime/state/machine_view.hpp"
 #include "tests/api/effects_bank.hpp"
 
 #include <deque>
+#include <set>
 
 namespace api_test::effects::waiting_workers {
 
@@ -148,6 +150,59 @@ struct doubling_keyspace final : backend {
 
   std::vector<std::uint64_t> cursors{0, 0};
 };
+
+/// Has the events 1 to 4 of the keys "1" to "4". The stream of its only shard ends after two, because it has doubled.
+struct sealed_keyspace final : backend {
+  void submit(std::vector<request>) override {}
+  std::uint64_t follow(service_id, std::uint64_t, follower) override { return 0; }
+  std::uint64_t follow_shard(const shard_selector& to, service_id, std::uint64_t from,
+                             follower receive) override {
+    feed_part part;
+    for (auto position = from; position <= (to.shards == 1 ? 2U : 4U); ++position) {
+      const auto key = std::to_string(position);
+      effect_wire::Event event;
+      event.set_position(position);
+      event.set_previous(position - 1);
+      event.mutable_from()->set_actor(shard_of("bank/" + key, to.shards) == to.shard ? "bank" : "");
+      event.mutable_from()->set_key(key);
+      event.set_type("Credit");
+      part.rows.push_back({ordered_key(position), payload{event.SerializeAsString()}});
+    }
+    receive(part);
+    if (const auto wrong = check_shard_count("accounts", to.shards, 2, 1))
+      receive({{}, {}, wrong->code, payload{wrong->message}});
+    return 0;
+  }
+  void acknowledge(std::uint64_t, std::size_t) override {}
+  void unfollow(std::uint64_t) override {}
+  void close() override {}
+};
+
+TEST_CASE("a subscriber gets each event once when its keyspace doubles") {
+  using positions = std::multiset<std::uint64_t>;
+  for (const auto of_entity : {false, true}) {
+    branch b{{.nodes = 1, .shards = 1}};
+    const auto seen = std::make_shared<positions>();
+    event_reader_setup setup;
+    setup.connection = std::make_shared<sealed_keyspace>();
+    setup.actor = "bank";
+    setup.types = {"Credit"};
+    setup.receiver = b.cluster.system().spawn(
+        [seen]() -> caf::behavior { return {[seen](std::uint64_t position) { seen->insert(position); }}; });
+    setup.make_request = [](const effect_wire::Event& event, std::uint32_t, std::uint64_t) {
+      return caf::make_message(std::uint64_t{event.position()});
+    };
+    setup.make_end = [](caf::actor_id, const failure&) { return caf::make_message(std::uint64_t{0}); };
+    setup.groups = {{actor_shard("accounts", 0, 1)}};
+    if (of_entity)
+      setup.entity.emplace().set_key("4");
+    static_cast<void>(spawn_event_reader(b.cluster.system(), setup));
+    b.cluster.run_for(1s);
+    CHECK(*seen == (of_entity ? positions{4} : positions{1, 2, 3, 4}));
+    caf::anon_send_exit(setup.receiver, caf::exit_reason::kill);
+    b.cluster.run_for(1s);
+  }
+}
 
 TEST_CASE("a worker keeps its progress and order when its keyspace doubles during a job") {
   for (const auto splits : {1U, 2U}) {
