@@ -5,6 +5,8 @@
 //   --bytes=100 --service=quorate|etcd
 //   --keys=N           put random values to N keys, instead of appending to the log
 //   --keyspace=NAME    put into this keyspace; needs --keys
+//   --fill            write N other keys in order, again and again; needs --keys
+//   --by-shard        the addresses stand for the keyspace's shards, and each gets only the keys of its shard
 //   --post=PATH --body=TEXT   send this request instead
 //   --rate=N           send N requests a second. With --json, one that fails or takes longer counts as 5 s
 //   --skip-seconds=N   with --rate and --json: leave out the requests of the first N seconds
@@ -14,6 +16,7 @@
 // Each connection has one request in flight and stays with its address; one thread, one epoll.
 
 #include "tests/bench/parts/http_load.hpp"
+#include "runtime/shards/shard_scope.hpp"
 #include "tests/bench/parts/words.hpp"
 
 #include <arpa/inet.h>
@@ -41,17 +44,20 @@ bool read_nodes(const std::vector<std::string>& words, load_plan& plan) {
   return !plan.nodes.empty();
 }
 
-/// Returns a source of PUT requests below `root`, for one thread.
-auto random_puts(std::string root, std::size_t keys, std::size_t bytes) {
-  return
-      [root = std::move(root), keys, bytes, random = std::mt19937_64{}](std::size_t, std::uint64_t) mutable {
-        std::string value;
-        while (value.size() < bytes)
-          for (auto bits = random(), left = std::uint64_t{8}; left > 0; --left, bits >>= 8U)
-            value.push_back(static_cast<char>(bits));
-        value.resize(bytes);
-        return http_request("PUT", root + "/kv/load" + std::to_string(random() % keys), value);
-      };
+/// Returns a source of PUT requests below `root`, for one thread. Client i gets keys of shard i modulo `shards`.
+auto random_puts(std::string root, std::size_t keys, std::size_t bytes, std::uint32_t shards, bool fills) {
+  return [root = std::move(root), keys, bytes, shards, fills, filled = std::size_t{0},
+          random = std::mt19937_64{}](std::size_t client, std::uint64_t) mutable {
+    std::string value;
+    while (value.size() < bytes)
+      for (auto bits = random(), left = std::uint64_t{8}; left > 0; --left, bits >>= 8U)
+        value.push_back(static_cast<char>(bits));
+    value.resize(bytes);
+    std::string key;
+    while (key.empty() || (shards > 1 && quorate::shard_of(key, shards) != client % shards))
+      key = fills ? "fill" + std::to_string(filled++ % keys) : "load" + std::to_string(random() % keys);
+    return http_request("PUT", root + "/kv/" + key, value);
+  };
 }
 
 load_results run_until_eof(const load_plan& plan) {
@@ -108,6 +114,8 @@ int main(int argc, char** argv) {
   const std::chrono::seconds length{given.number("--seconds", 10)};
   const auto keys = given.number("--keys", 0);
   const auto keyspace = given.word("--keyspace", "");
+  const auto fills = given.flag("--fill");
+  const auto shards = given.flag("--by-shard") ? static_cast<std::uint32_t>(plan.nodes.size()) : 1U;
   const auto post = given.word("--post", "");
   const auto request = http_request("POST", post, given.word("--body", ""));
   plan.rate = given.number("--rate", 0);
@@ -116,17 +124,20 @@ int main(int argc, char** argv) {
   const auto as_json = given.flag("--json");
   if (!given.understood())
     return 2;
-  if (!good || (keys == 0 && !keyspace.empty()) || (keys > 0 && plan.what == service::etcd)) {
-    std::fprintf(
-        stderr,
-        "usage: http_load --addresses=IP:PORT,... [--connections=64] [--seconds=10] "
-        "[--bytes=100] [--service=quorate|etcd | --keys=N [--keyspace=NAME]] [--until-eof] [--json]\n");
+  // With fewer keys, a shard might have none.
+  const auto lacks_keys = shards > 1 && keys < std::size_t{100} * shards;
+  if (!good || lacks_keys || (keys == 0 && !keyspace.empty()) || (keys > 0 && plan.what == service::etcd)) {
+    std::fprintf(stderr,
+                 "usage: http_load --addresses=IP:PORT,... [--connections=64] [--seconds=10] "
+                 "[--bytes=100] [--service=quorate|etcd | --keys=N [--keyspace=NAME] [--fill] [--by-shard]] "
+                 "[--until-eof] [--json]\n");
     return 2;
   }
   if (!post.empty())
     plan.question = [&](std::size_t, std::uint64_t) { return std::string{request}; };
   else if (keys > 0)
-    plan.question = random_puts(keyspace.empty() ? "" : "/keyspaces/" + keyspace, keys, plan.bytes);
+    plan.question =
+        random_puts(keyspace.empty() ? "" : "/keyspaces/" + keyspace, keys, plan.bytes, shards, fills);
   const auto seen = until_eof ? run_until_eof(plan) : run_load(plan, length);
   if (as_json) {
     if (plan.rate > 0)

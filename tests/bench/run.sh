@@ -34,7 +34,8 @@ Usage: tests/bench/run.sh docs|etcd|wan|compare|failover|slow-member|client|kv|s
   admission  a node's memory and a client's p99 beside a client without credentials that floods both ports; fails
              above 64 MiB or twice the p99 of the quiet phases
   scale      a keyspace on 3, 6 and 12 nodes: cost per node, throughput under a CPU quota, idle shards, growth and
-             failures under load; fails if a goal is missed. Select parts with -- --only=cost,quota,idle,faults
+             failures under load; fails if a goal is missed. Select parts with -- --only=cost,quota,idle,faults,
+             split,overhead,spread,auto
   backup     the pause of writes with 96 shards, and the client's memory for 2 GiB; fails above 100 ms or 64 MiB
   cost       each node's instructions, allocations, messages and rows per request, counted with valgrind.
              -- --against=BUILD compares with a build directory or a commit, and -- --top=N lists the largest functions

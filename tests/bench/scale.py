@@ -9,6 +9,11 @@ connection, with the connections spread evenly over the nodes. The parts are:
   quota    throughput with every node limited to the same share of a core
   idle     memory, threads, CPU time and traffic of a node with sleeping shards, against none
   faults   failed and slowest requests while the cluster grows, and while a node is frozen or dead
+  split    the same while a keyspace doubles, also with ten times the data; disk space afterwards
+  overhead CPU time per put with one shard per node, against one unsharded group
+  spread   CPU time per node and put with one shard and 128 connections per node, on the most nodes against
+           three; sent to any node, and to each shard's first member
+  auto     the same for a keyspace with shards = "auto" whose cluster has grown, against a new one
 
 Compare figures only within one run. The exit status is 1 if a goal is missed.
 """
@@ -16,6 +21,7 @@ import argparse
 import contextlib
 import dataclasses
 import json
+import math
 import os
 import signal
 import statistics
@@ -32,7 +38,7 @@ from cpu_quota import PERIOD_SECONDS, busiest_thread_share, cpu_quota, cpu_secon
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "scenarios"))
 from cluster import BUILD, TIMEOUT_SECONDS, Cluster, wait_until  # noqa: E402
 
-PARTS = ["cost", "quota", "idle", "faults"]
+PARTS = ["cost", "quota", "idle", "faults", "split", "overhead", "spread", "auto"]
 KEYSPACE = "bench"
 VOTERS = 3
 REPLICAS = 3
@@ -44,6 +50,12 @@ BUSIEST_THREAD_MAX = 0.15
 QUOTA_SPEEDUP_MIN = {12: 2.0}
 IDLE_MIB_MAX, IDLE_THREADS_MAX, IDLE_CPU_MAX, IDLE_BYTES_MAX = 96, 8, 1.5, 1.2
 SLOWEST_MS_MAX, SLOWEST_FROZEN_MS_MAX = 100, 250
+SPLIT_SLOWEST_MS_MAX, SPLIT_SLOWDOWN_MAX, SPLIT_DISK_MAX = 250, 2, 1.2
+SPREAD_ANY_MAX, SPREAD_FIRST_MAX, GROWN_COST_MAX = {12: 0.45}, {12: 0.35}, 1.1
+# The load during a split overwrites few keys, so that the amount of data stays the same.
+SPLIT_LOAD_KEYS, FILL_BYTES = 1_000, 1_024
+PARENT_SECONDS = 70  # for which a split keeps the stores of the old shards
+PROMPT_AUTO_SPLITS = "timeouts { split-after = 1s, split-interval = 1s }"
 
 
 @dataclasses.dataclass
@@ -121,7 +133,7 @@ class Bench:
         while len(self.nodes) < size:
             self.cluster.join()
 
-    def create_keyspace(self, shards: int) -> None:
+    def create_keyspace(self, shards: int | str) -> None:
         settings = {"shards": shards, "replicas": REPLICAS}
         self.nodes[0].ok("PUT", f"/keyspaces/{KEYSPACE}?timeout_ms=60000", settings)
         self.wait_until_balanced()
@@ -134,11 +146,37 @@ class Bench:
 
         self.nodes[0].wait_until_stable(KEYSPACE, is_balanced)
 
-    def load(self, during: Callable[[], object], sharded: bool = True, nodes: list[Any] | None = None) -> Run:
-        """Writes to `nodes`, by default all, for as long as `during` runs."""
+    def shards(self) -> list[dict[str, Any]]:
+        return list(self.nodes[0].ok("GET", f"/keyspaces/{KEYSPACE}").json()["shards"])
+
+    def stored_keys(self) -> float:
+        """Includes most of the keys that a split has yet to prune. NaN while a shard has not reported."""
+        return float(sum(shard.get("keys", math.nan) for shard in self.shards()))
+
+    def stores(self) -> list[Path]:
+        return [store for node in self.nodes for store in node.directory.glob("shards/[0-9]*")]
+
+    def disk_bytes(self) -> int:
+        """The space that the shards' stores take. A file with several hard links counts once."""
+        blocks = {}
+        for store in self.stores():
+            for file in store.rglob("*"):
+                with contextlib.suppress(FileNotFoundError):
+                    status = file.stat()
+                    blocks[status.st_ino] = status.st_blocks
+        return 512 * sum(blocks.values())
+
+    def load(self, during: Callable[[], object], sharded: bool = True, nodes: list[Any] | None = None,
+             **overrides: int | bool) -> Run:
+        """Writes to `nodes`, by default all, for as long as `during` runs.
+
+        `overrides` are options of http_load.
+        """
         addresses = ",".join(node.address for node in nodes or self.nodes)
-        command = [str(BUILD / "tests/bench/http_load"), f"--addresses={addresses}", f"--keys={KEYS}",
-                   f"--connections={self.options.connections}", f"--bytes={self.options.bytes}",
+        given = {"keys": KEYS, "connections": self.options.connections, "bytes": self.options.bytes}
+        flags = [f"--{name.replace('_', '-')}" + ("" if value is True else f"={value}")
+                 for name, value in (given | overrides).items()]
+        command = [str(BUILD / "tests/bench/http_load"), f"--addresses={addresses}", *flags,
                    "--until-eof", "--json", *([f"--keyspace={KEYSPACE}"] if sharded else [])]
         with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as generator:
             during()
@@ -169,18 +207,27 @@ class Bench:
         journal, sent = self.byte_counters()
         usage.journal_bytes, usage.sent_bytes = journal - journal_before, sent - sent_before
 
-    def cost(self, sharded: bool = True) -> Cost:
-        self.load(lambda: self.pause(0.25), sharded)
+    def cost(self, sharded: bool = True, nodes: list[Any] | None = None, **overrides: int | bool) -> Cost:
+        self.load(lambda: self.pause(0.25), sharded, nodes, **overrides)
         rounds = []
         for _ in range(self.options.rounds):
             threads = thread_times(self.pids()[0])
             with self.measured() as usage:
-                run = self.load(self.pause, sharded)
+                run = self.load(self.pause, sharded, nodes, **overrides)
             if run.errors:
                 raise RuntimeError(f"requests failed without a fault; by status: {run.errors}")
             rounds.append(Cost(run.per_second, usage.per(len(self.nodes) * run.acknowledged),
                                busiest_thread_share(self.pids()[0], threads)))
         return sorted(rounds, key=lambda one: one.usage.cpu_seconds)[len(rounds) // 2]
+
+    def cpu_per_node_and_put(self, to_first: bool = False) -> float:
+        """In seconds, with the same number of connections for each node."""
+        connections = max(self.options.connections // VOTERS, 1) * len(self.nodes)
+        if not to_first:
+            return self.cost(connections=connections).usage.cpu_seconds
+        by_name = {node.name: node for node in self.nodes}
+        first = [by_name[shard["members"][0]] for shard in self.shards()]
+        return self.cost(nodes=first, connections=connections, by_shard=True).usage.cpu_seconds
 
     def limited_run(self) -> LimitedRun:
         self.load(lambda: self.pause(0.25))
@@ -212,8 +259,8 @@ class Bench:
 
 
 @contextlib.contextmanager
-def fresh_bench(options: argparse.Namespace) -> Iterator[Bench]:
-    with Cluster(VOTERS, protocol=options.protocol, tls=False, product_timeouts=True) as cluster:
+def fresh_bench(options: argparse.Namespace, settings: str = "") -> Iterator[Bench]:
+    with Cluster(VOTERS, options.protocol, settings, tls=False, product_timeouts=True) as cluster:
         yield Bench(cluster, options)
 
 
@@ -227,7 +274,7 @@ def report_costs(report: Report, unsharded: Cost, costs: dict[int, Cost]) -> Non
         report.row(size or f"{VOTERS}, unsharded", f"{cost.per_second:,.0f}",
                    f"{usage.cpu_seconds * 1e6:.1f}", f"{usage.journal_bytes:.0f}", f"{usage.sent_bytes:.0f}",
                    *map(report.goal, ratios, COST_GOALS.get(size, (None, None, None))))
-    overhead = report.goal(base.cpu_seconds / unsharded.usage.cpu_seconds, SHARDING_COST_MAX)
+    overhead = report.goal(base.cpu_seconds / unsharded.usage.cpu_seconds, None)
     print(f"\nCPU time of the keyspace on {VOTERS} nodes, relative to one unsharded group: {overhead}")
     print(f"Its busiest thread's share: {report.goal(costs[VOTERS].busiest_thread, BUSIEST_THREAD_MAX)}")
 
@@ -335,6 +382,104 @@ def measure_faults(report: Report, options: argparse.Namespace) -> None:
                        report.goal(sum(run.errors.values()), 0, 0) + statuses)
 
 
+def split_under_load(bench: Bench, keys: int) -> tuple[Run, float, int]:
+    """Returns the load until pruning has ended, its seconds, and the disk space before."""
+    def split() -> None:
+        bench.pause(0.25)
+        result = bench.cluster.cli("--timeout=60s", "keyspace", "split", KEYSPACE, f"--shards={2 * VOTERS}",
+                                   "--wait")
+        if result.returncode != 0:
+            raise RuntimeError(f"the split failed: {result.stderr.decode()}")
+        wait_until("the end of pruning", lambda: bench.stored_keys() <= keys + SPLIT_LOAD_KEYS)
+        bench.pause(0.25)
+
+    bench.create_keyspace(VOTERS)
+    bench.load(lambda: wait_until("the data", lambda: bench.stored_keys() >= keys),
+               keys=keys, bytes=FILL_BYTES, fill=True)
+    wait_until("all shards to sleep", bench.all_asleep)
+    disk_bytes = bench.disk_bytes()
+    light = {"keys": SPLIT_LOAD_KEYS, "connections": bench.options.split_connections}
+    bench.load(lambda: bench.pause(0.25), True, None, **light)
+    began = time.monotonic()
+    return bench.load(split, True, None, **light), time.monotonic() - began, disk_bytes
+
+
+def measure_split(report: Report, options: argparse.Namespace) -> None:
+    report.table(f"A split from {VOTERS} to {2 * VOTERS} shards, {options.split_connections} connections:",
+                 "keys of 1 KiB", "seconds", "commands/s", "p99 ms", "slowest ms", "failed")
+
+    def add_row(keys: int, run: Run, seconds: float, slowest_ms_max: float | None) -> None:
+        report.row(f"{keys:,}", f"{seconds:.1f}", f"{run.per_second:,.0f}", f"{run.p99_ms:.0f}",
+                   report.goal(run.max_ms, slowest_ms_max, 0),
+                   report.goal(sum(run.errors.values()), 0, 0) + (f"; {run.errors}" if run.errors else ""))
+
+    with fresh_bench(options) as bench:
+        small, seconds, _ = split_under_load(bench, options.split_keys)
+    add_row(options.split_keys, small, seconds, SPLIT_SLOWEST_MS_MAX)
+    with fresh_bench(options) as bench:
+        large, seconds, before = split_under_load(bench, 10 * options.split_keys)
+        add_row(10 * options.split_keys, large, seconds, None)
+        slowdown = report.goal(large.max_ms / small.max_ms, SPLIT_SLOWDOWN_MAX)
+        print(f"\nThe slowest write with ten times the data, relative to the first: {slowdown}")
+        if options.smoke:
+            return
+        time.sleep(PARENT_SECONDS / 2)
+        wait_until("the removal of the old shards", lambda: len(bench.stores()) == 2 * VOTERS * REPLICAS)
+        bench.pause()
+        after = bench.disk_bytes()
+    print(f"Disk space after pruning ({after / 2**20:.0f} MiB), relative to before the split: "
+          f"{report.goal(after / before, SPLIT_DISK_MAX)}")
+
+
+def measure_overhead(report: Report, options: argparse.Namespace) -> None:
+    with fresh_bench(options) as bench:
+        unsharded = bench.cost(sharded=False).usage.cpu_seconds
+    with fresh_bench(options) as bench:
+        bench.create_keyspace(VOTERS)
+        sharded = bench.cost().usage.cpu_seconds
+    report.table(f"CPU µs per node and put on {VOTERS} nodes:", "unsharded", f"{VOTERS} shards", "ratio")
+    report.row(f"{unsharded * 1e6:.1f}", f"{sharded * 1e6:.1f}",
+               report.goal(sharded / unsharded, SHARDING_COST_MAX))
+
+
+def measure_spread(report: Report, options: argparse.Namespace) -> None:
+    most, cpu = options.nodes[-1], {}
+    for size in VOTERS, most:
+        with fresh_bench(options) as bench:
+            bench.grow(size)
+            bench.create_keyspace(size)
+            for to_first in False, True:
+                cpu[size, to_first] = bench.cpu_per_node_and_put(to_first)
+    report.table(f"CPU µs per node and put, with one shard and {options.connections // VOTERS} connections "
+                 "per node:", "sent to", f"{VOTERS} nodes", f"{most} nodes", "ratio")
+    rows = ("any node", False, SPREAD_ANY_MAX), ("first member", True, SPREAD_FIRST_MAX)
+    for name, to_first, goals in rows:
+        few, many = cpu[VOTERS, to_first], cpu[most, to_first]
+        report.row(name, f"{few * 1e6:.1f}", f"{many * 1e6:.1f}", report.goal(many / few, goals.get(most)))
+
+
+def measure_auto(report: Report, options: argparse.Namespace) -> None:
+    size, found = options.nodes[-1], {}
+
+    def has_enough_shards(bench: Bench) -> bool:
+        share = REPLICAS * len(bench.shards()) / size
+        return bool(math.ceil(share) <= 1.2 * share)
+
+    for created_on in size, VOTERS:
+        with fresh_bench(options, PROMPT_AUTO_SPLITS) as bench:
+            bench.grow(created_on)
+            bench.create_keyspace("auto")
+            bench.grow(size)
+            wait_until("the splits", lambda: has_enough_shards(bench))
+            bench.wait_until_balanced()
+            found[created_on] = len(bench.shards()), bench.cpu_per_node_and_put()
+    report.table(f'A keyspace with shards = "auto" on {size} nodes:', "created on nodes", "shards",
+                 "CPU µs per node and put", "ratio")
+    for created_on, (shards, cpu) in found.items():
+        report.row(created_on, shards, f"{cpu * 1e6:.1f}",
+                   report.goal(cpu / found[size][1], None if created_on == size else GROWN_COST_MAX))
+
+
 def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
@@ -345,22 +490,25 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--shards", type=int, default=12, help="default: 12")
     parser.add_argument("--idle-shards", type=int, default=96, help="default: 96")
     parser.add_argument("--connections", type=int, default=384, help="over all nodes; default: 384")
+    parser.add_argument("--split-keys", type=int, default=20_000, help="of the first split; default: 20000")
+    parser.add_argument("--split-connections", type=int, default=24, help="default: 24")
     parser.add_argument("--bytes", type=int, default=100, help="of a value; default: 100")
     parser.add_argument("--protocol", default="mencius", help="default: mencius")
     parser.add_argument("--seconds", type=float, default=3, help="of one round; default: 3")
-    parser.add_argument("--rounds", type=int, default=3, help="of the part cost; default: 3")
+    parser.add_argument("--rounds", type=int, default=3, help="for each CPU time; default: 3")
     parser.add_argument("--quota", type=float, default=0.1, help="cores per node, from 0.05; default: 0.1")
     parser.add_argument("--limit-by", choices=["auto", "cgroups", "signals"], default="auto",
                         help="how to enforce the quota; default: cgroups if they can be created")
     if parser.parse_args().smoke:
         parser.set_defaults(nodes=[3, 4], shards=4, idle_shards=4, connections=8, seconds=0.5, rounds=1,
-                            quota=0.3)
+                            quota=0.3, split_keys=100, split_connections=4)
     options = parser.parse_args()
     if not set(options.only) <= set(PARTS):
         parser.error("--only takes some of " + ",".join(PARTS))
     if options.nodes[0] < VOTERS or len(options.nodes) < 2:
         parser.error(f"--nodes needs a size above {VOTERS}, and none below")
-    if min(options.seconds, options.rounds, options.connections, options.bytes) <= 0 or options.quota < 0.05:
+    if min(options.seconds, options.rounds, options.connections, options.bytes, options.split_keys,
+           options.split_connections) <= 0 or options.quota < 0.05:
         parser.error("sizes and durations must be positive, and --quota at least 0.05")
     return options
 
@@ -375,10 +523,11 @@ def main() -> int:
     report = Report()
     if {"cost", "quota"} & set(options.only):
         measure_sizes(report, options)
-    if "idle" in options.only:
-        measure_idle(report, options)
-    if "faults" in options.only:
-        measure_faults(report, options)
+    for part, measure in {"idle": measure_idle, "faults": measure_faults, "split": measure_split,
+                          "overhead": measure_overhead, "spread": measure_spread,
+                          "auto": measure_auto}.items():
+        if part in options.only:
+            measure(report, options)
     print(f"\nGoals missed: {report.missed}")
     return 1 if report.missed and not options.smoke else 0
 
