@@ -156,6 +156,9 @@ public:
   [[nodiscard]] status check_split(const store_view& state) const override {
     return in_shard_ != nullptr ? in_shard_->check_split(state) : shard_aware::check_split(state);
   }
+  [[nodiscard]] status check_clients_for_split(const store_view& state) const override {
+    return in_shard_ != nullptr ? in_shard_->check_clients_for_split(state) : status{};
+  }
   [[nodiscard]] status prepare_split(machine_state& state) const override {
     return in_shard_ != nullptr ? in_shard_->prepare_split(state) : shard_aware::check_split(state);
   }

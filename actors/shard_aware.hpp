@@ -30,11 +30,13 @@ public:
   [[nodiscard]] virtual status check_split(const store_view& /*state*/) const {
     return failure{errc::precondition_failed, "its state machine does not override shard_aware::check_split"};
   }
+  /// Called before `prepare_split`, unless the operator forces the split. Refuses while a split would stop a client.
+  [[nodiscard]] virtual status check_clients_for_split(const store_view& /*state*/) const { return {}; }
   /// Called through the log before a shard splits while it serves. Unless it refuses, the state must stay divisible until
   /// `cancel_split` or `inherit`. Override both if a command could make `check_split` refuse, and reject such commands meanwhile.
   /// A refusal must change nothing. It may be called again without a cancellation in between.
   [[nodiscard]] virtual status prepare_split(machine_state& state) const { return check_split(state); }
-  /// Undoes `prepare_split`.
+  /// Undoes `prepare_split`. It may also be called on a state that is not prepared.
   virtual void cancel_split(machine_state& /*state*/) const {}
   /// Called once on the new shard's copy, before its first command, to record that it has foreign rows. From then on, no
   /// command or query may see them. The copy may itself have unpruned rows of an earlier split. The work must be bounded.

@@ -79,6 +79,8 @@ inline constexpr std::string_view next_token = "\1k";  ///< the first token of t
 inline constexpr std::string_view fence = "\1f";       ///< + "SINGLETON/ACTOR" + "/KEY" if any: a token
 /// A Pruning. Exactly the shards of a split keyspace have it.
 inline constexpr std::string_view pruning = "\1s";
+/// Exists while the shard is prepared for a split.
+inline constexpr std::string_view prepared = "\1r";
 /// Never stored. A view for queries returns its node's estimate of the time under this key.
 inline constexpr std::string_view query_time = "\1q";
 /// The same for the name of the query's authenticated sender.

@@ -96,6 +96,10 @@ void effect_tables::schedule(letter timer) {
   cancel(timer.to(), timer.timer());
   timer.set_number(head_.timer_next());
   head_.set_timer_next(timer.number() + 1);
+  insert_timer(timer);
+}
+
+void effect_tables::insert_timer(const letter& timer) {
   const auto position = ordered_key(timer.time_ms()) + ordered_key(timer.number());
   rows_.put(timer_names_of(timer.to()) + timer.timer(), position);
   rows_.put(std::string{effect_rows::timer} + position, timer.SerializeAsString());
@@ -184,6 +188,18 @@ std::optional<effect_tables::letter> effect_tables::take_local_letter() {
   const auto row = stored_row(rows_, effect_rows::key(effect_rows::inbox, head_.inbox_first()));
   erase_local_letter(head_.inbox_first(), row.size());
   return effect_rows::parse<letter>(row);
+}
+
+void effect_tables::put_back(const letter& taken, bool is_timer) {
+  if (is_timer)
+    return insert_timer(taken);
+  ENSURE(taken.number() < head_.inbox_first(), "a letter is put back that was not taken");
+  auto row = taken.SerializeAsString();
+  head_.set_inbox_holes(head_.inbox_holes() + (head_.inbox_first() - taken.number() - 1));
+  head_.set_inbox_first(taken.number());
+  head_.set_letters(head_.letters() + 1);
+  head_.set_letter_bytes(head_.letter_bytes() + row.size());
+  rows_.put(effect_rows::key(effect_rows::inbox, taken.number()), std::move(row));
 }
 
 void effect_tables::erase_local_letter(std::uint64_t number, std::size_t bytes) {

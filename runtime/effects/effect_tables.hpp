@@ -48,6 +48,8 @@ public:
   void post(letter message, bool is_local);
   /// Removes and returns the oldest letter of the inbox.
   [[nodiscard]] std::optional<letter> take_local_letter();
+  /// Undoes the last `take_due_timer` or `take_local_letter`, which has returned `taken`.
+  void put_back(const letter& taken, bool is_timer);
   /// \pre the inbox has a letter with this number, of this size
   void erase_local_letter(std::uint64_t number, std::size_t bytes);
   /// Erases these letters from the outbox. Returns whether it had any of them.
@@ -59,6 +61,7 @@ public:
   bool erase_dead_letter(std::uint64_t number);
 
 private:
+  void insert_timer(const letter& timer);
   /// `position` is the value of the row by name.
   void erase_timer(const std::string& name_key, const std::string& position);
   /// Returns the lowest key of `table` from `from` on, without the table's prefix. \pre there is one

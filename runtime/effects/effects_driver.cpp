@@ -21,8 +21,11 @@ constexpr duration tick_pause_after_error = std::chrono::milliseconds{200};
 effects_driver::setup effects_driver::setup_for(node_id self, const shards::Shard* row,
                                                 const state_machine& machine) {
   setup own{self};
+  // With the count, a Tick reaches this group also while it is a parent, whose number a child has too.
   if (row != nullptr)
-    own = {self, group_id{row->group()}, {row->keyspace(), shard_selector::scope::shard, row->shard()}};
+    own = {self,
+           group_id{row->group()},
+           {row->keyspace(), shard_selector::scope::shard, row->shard(), {}, row->shards()}};
   if (const auto* program = program_features::of(machine))
     for (const auto& [feature, version] : program->features())
       if (version > 1 && actor_features::is_actor(feature))
@@ -107,7 +110,7 @@ void effects_driver::on(const client_reply& reply, time_point now) {
 
 std::optional<duration> effects_driver::until_next_timer(std::span<const member> members) {
   constexpr std::uint64_t day_ms = 86'400'000;
-  if (head_.timers() == 0)
+  if (head_.timers() == 0 || head_.awaits_split())
     return std::nullopt;
   const auto due_ms = effect_rows::number_in(head_.first_timer());
   if (due_ms <= head_.now_ms())
@@ -119,7 +122,8 @@ std::optional<duration> effects_driver::until_next_timer(std::span<const member>
 
 void effects_driver::run_timers(std::span<const member> members, duration patience, time_point now,
                                 output& out) {
-  const auto wait = head_.inbox_first() < head_.inbox_next() ? duration{0} : until_next_timer(members);
+  const auto has_letters = head_.inbox_first() < head_.inbox_next() && !head_.awaits_split();
+  const auto wait = has_letters ? duration{0} : until_next_timer(members);
   out.busy = wait && *wait < awake_before_timer;
   if (wait != duration{0}) {
     ticking_.rest();

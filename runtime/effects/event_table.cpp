@@ -306,6 +306,7 @@ std::variant<effect_wire::Grant, failure> event_table::consume(effect_wire::Requ
     *grant.mutable_types() = request.types();
   grant.set_keeps_jobs(rows_.level() >= consumer_jobs_level);
   if (grant.keeps_jobs() && grant.epoch() != 0) {
+    consumer.set_omits_shards(request.shards() == 0);
     if (grant.epoch() == epoch_before)
       if (auto failed = update_jobs(consumer, request, before))
         return std::move(*failed);

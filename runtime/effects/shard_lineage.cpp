@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/effects/shard_lineage.hpp"
 
+#include "runtime/shards/shard_ancestry.hpp"
 #include "runtime/shards/shard_scope.hpp"
 
 #include <algorithm>
@@ -34,11 +35,10 @@ bool has_foreign_owner(const effect_wire::Lineage& lineage, ancestor_end end, st
 
 void add_ancestor(effect_wire::Head& head, std::uint32_t shard, std::uint32_t shards,
                   std::uint32_t earlier_shards) {
-  ENSURE(earlier_shards > 0 && shards > earlier_shards && shards % earlier_shards == 0 && shard < shards,
-         "a split does not multiply the number of shards");
+  ENSURE(shards > earlier_shards, "a split does not add shards");
   auto& lineage = *head.mutable_lineage();
   auto& parent = *lineage.add_ancestors();
-  parent.set_shard(shard / (shards / earlier_shards));
+  parent.set_shard(ancestor_shard(shard, shards, earlier_shards));
   parent.set_shards(earlier_shards);
   parent.set_timer_next(head.timer_next());
   parent.set_inbox_next(head.inbox_next());

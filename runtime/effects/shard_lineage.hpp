@@ -7,9 +7,6 @@
 
 namespace quorate {
 
-/// The feature level from which a keyspace can have been split.
-inline constexpr std::uint32_t split_actors_level = 8;
-
 /// Records that the tables of `head` are a copy of the shard that had the keys of `shard` when there were `earlier_shards`.
 void add_ancestor(effect_wire::Head& head, std::uint32_t shard, std::uint32_t shards,
                   std::uint32_t earlier_shards);

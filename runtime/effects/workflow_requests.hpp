@@ -15,6 +15,9 @@ namespace quorate {
 /// The feature level from which actors can ask, and workflows run.
 inline constexpr std::uint32_t workflows_level = 8;
 
+/// The only map of a workflow that belongs to no entity. Its keys are those of runs.
+inline constexpr std::string_view stopped_runs_map = "stopped runs";
+
 namespace limits {
 inline constexpr std::uint32_t run_steps_max = 1'000;  ///< each question and task of a step counts
 inline constexpr std::uint64_t run_bytes_max = std::uint64_t{1} << 20;

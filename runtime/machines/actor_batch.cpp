@@ -13,6 +13,7 @@
 #include "runtime/machines/actor_split.hpp"
 #include "runtime/replicated/actor_features.hpp"
 #include "runtime/replicated/pool_interface.hpp"
+#include "runtime/shards/shard_ancestry.hpp"
 
 namespace quorate {
 
@@ -156,8 +157,8 @@ actor_batch::command_type actor_batch::describe(std::string_view actor, std::str
   const auto is_elsewhere =
       own->keyspace && *own->keyspace != at_.keyspace && state_.level() >= actor_effects_level;
   const auto feature = actor_features::read(state_, actor);
-  return {enabled,       feature.version,         own->find(message), is_elsewhere ? own : nullptr,
-          meter_of(own), feature.has_foreign_rows};
+  return {enabled,       feature.version,          own->find(message), is_elsewhere ? own : nullptr,
+          meter_of(own), feature.has_foreign_rows, feature.is_prepared};
 }
 
 const actor_batch::command_type& actor_batch::look_up(const actor_envelope& envelope) {
@@ -190,8 +191,9 @@ machine_answer actor_batch::invoke(const command_type& type, const actor_envelop
     type.meter->count_exception(why.identity);
     throw;
   }
+  if (auto refusal = answer.code == errc::ok ? commit(type) : status{})
+    answer = {refusal->code, std::move(refusal->message)};
   if (answer.code == errc::ok) {
-    commit();
     if (!why.is_client)
       answer.shown = effects.take_log_line();
   } else {
@@ -205,9 +207,13 @@ machine_answer actor_batch::invoke(const command_type& type, const actor_envelop
   return answer;
 }
 
-void actor_batch::commit() {
+status actor_batch::commit(const command_type& type) {
   writes_.clear();
   pending_.keep(writes_);
+  if (auto refusal = type.is_prepared ? check_prepared_writes(state_, writes_) : status{}) {
+    awaits_split_ = true;
+    return refusal;
+  }
   work_.rows += writes_.ops().size();
   for (const auto& op : writes_.ops()) {
     work_.bytes += op.value.size();
@@ -218,6 +224,7 @@ void actor_batch::commit() {
     else
       state_.erase_range(op.key, op.value);
   }
+  return {};
 }
 
 // --- timers and messages -------------------------------------------------------------------------
@@ -262,7 +269,7 @@ bool actor_batch::has_done_enough() const {
 
 bool actor_batch::tick(std::uint32_t node, std::uint64_t time_ms) {
   const auto before = read_effects_head(state_);
-  if (before.paused())
+  if (before.paused() || before.awaits_split())
     return false;
   auto is_unfinished = false;
   for (const auto of_timers : {true, false}) {
@@ -286,7 +293,12 @@ bool actor_batch::tick(std::uint32_t node, std::uint64_t time_ms) {
         continue;
       if (auto* meter = meter_of(find_actor(actors_, letter->to().actor())); meter != nullptr && of_timers)
         meter->timer_lateness.add(std::chrono::milliseconds{tables.head().now_ms() - letter->time_ms()});
-      run_letter(*letter, time_ms);
+      if (!run_letter(*letter, time_ms)) {
+        tables.put_back(*letter, of_timers);
+        tables.head().set_awaits_split(true);
+        tables.save();
+        return false;
+      }
     }
     is_unfinished = is_unfinished || count == tick_letters_max || has_done_enough();
   }
@@ -314,8 +326,9 @@ effect_wire::Receipt actor_batch::deliver(const effect_wire::Request::Deliver& r
           (letter.has_ask() && state_.level() < workflows_level) ||
           actor_features::version_for_actors(state_, letter.to().actor(), letter.type()) < needed)
         break;
+      if (!run_letter(letter, time_ms))
+        break;
       state_.put(std::move(mark), ordered_key(letter.number() + 1));
-      run_letter(letter, time_ms);
     } else {
       work_.has_used_allowance = !pace_.add(letter, std::nullopt);
     }
@@ -332,7 +345,7 @@ machine_answer actor_batch::consume(const effect_wire::Request::Consume& request
   if (request.name().empty() || request.name().size() > consumer_name_bytes_max)
     return {errc::precondition_failed, "A consumer's name must have 1 to 255 bytes."};
   effect_tables tables{state_};
-  if (state_.level() >= split_actors_level)
+  if (state_.level() >= shard_split_level)
     if (auto refusal = check_consumed_shards(request, tables.head(), at_.shards))
       return std::move(*refusal);
   tables.advance_time(time_ms);
@@ -416,15 +429,23 @@ void actor_batch::note_failure(const effect_wire::Letter& letter, std::string_vi
                      printable(why.substr(0, rejection_bytes_max / 2)));
 }
 
-void actor_batch::run_letter(const effect_wire::Letter& letter, std::uint64_t time_ms) {
+bool actor_batch::run_letter(const effect_wire::Letter& letter, std::uint64_t time_ms) {
   const auto identity = identity_of(index_.value, letter.source(), letter.number());
   lap_timer handler_time{meters_.clock};
+  awaits_split_ = false;
   auto answer = try_letter(letter, {time_ms, identity, false, {}, &letter});
   work_.has_used_allowance = !pace_.add(letter, handler_time.lap());
+  if (awaits_split_) {
+    failures_.insert(
+        "the message " + quoted(letter.type()) + " for the actor " + quoted(letter.to().actor()) +
+        " and those behind it wait for the end of the split, because its handler writes a map or "
+        "value that no rule can divide");
+    return false;
+  }
   if (answer.code == errc::ok) {
     if (!answer.shown.empty() && failures_.size() < noted_failures_max)
       failures_.insert(printable(answer.shown.substr(0, rejection_bytes_max)));
-    return;
+    return true;
   }
   effect_tables tables{state_};
   tables.advance_time(time_ms);
@@ -445,6 +466,7 @@ void actor_batch::run_letter(const effect_wire::Letter& letter, std::uint64_t ti
     tables.add_dead_letter(failed);
   }
   tables.save();
+  return true;
 }
 
 }  // namespace quorate

@@ -25,7 +25,8 @@ namespace quorate {
 
 /// Executes the commands of one batch.
 /// Invariant: a handler's rows, timers and messages are written together or not at all. A timer or letter is consumed
-/// in the same batch in which its handler runs, whatever that throws.
+/// in the same batch in which its handler runs, whatever that throws. It stays in its place only if a prepared split
+/// forbids its handler's writes.
 class actor_batch {
 public:
   /// `client_time` sums the time of the group's handlers for clients, until it is granted to timers or messages.
@@ -45,6 +46,7 @@ private:
     const replicated_actor* placed = nullptr;  ///< set if the actor belongs to another keyspace
     actor_meter* meter = nullptr;
     bool has_foreign_rows = false;
+    bool is_prepared = false;
   };
 
   struct work {
@@ -62,7 +64,8 @@ private:
                                                const command_type& type) const;
   /// Returns null if this program has no such actor.
   [[nodiscard]] actor_meter* meter_of(const replicated_actor* actor) const;
-  void commit();
+  /// Fails, and drops the handler's writes, if a prepared split forbids them.
+  [[nodiscard]] status commit(const command_type& type);
 
   [[nodiscard]] machine_answer execute_request(const command_view& command);
   /// Executes a Tick or a Deliver.
@@ -77,7 +80,8 @@ private:
   [[nodiscard]] effect_wire::Repaired repair(const effect_wire::Repair& request, std::uint64_t time_ms);
   void acknowledge(const effect_wire::Request& request);
   /// Runs the letter's handler. If that fails, the letter is returned to its sender or kept as a dead letter.
-  void run_letter(const effect_wire::Letter& letter, std::uint64_t time_ms);
+  /// Returns false, and changes nothing, if it must wait for the end of a split.
+  [[nodiscard]] bool run_letter(const effect_wire::Letter& letter, std::uint64_t time_ms);
   [[nodiscard]] machine_answer try_letter(const effect_wire::Letter& letter,
                                           const command_effects::cause& why);
   void note_failure(const effect_wire::Letter& letter, std::string_view why);
@@ -90,6 +94,7 @@ private:
   machine_state& state_;
   batch_state pending_;  ///< the writes of the current handler
   store_batch writes_;
+  bool awaits_split_ = false;  ///< the last `commit` has failed
   duration& client_time_;
   // Of the current Tick or Deliver:
   work work_;

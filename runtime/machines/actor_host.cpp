@@ -154,6 +154,8 @@ partial_access::event_redactor actor_host::redactor_of(service_id) const {
 }
 
 void actor_host::skip_past(machine_state& state, std::uint64_t floor) const {
+  // A backup may have been taken during a split, which does not continue here.
+  unprepare_actor_rows(state);
   effect_tables tables{state};
   auto& head = tables.head();
   if (head.now_ms() == 0)
@@ -177,6 +179,18 @@ status actor_host::check_split(const store_view& state) const {
   if (auto missing = check_enabled(state))
     return failure{errc::precondition_failed, std::move(missing->message)};
   return check_actor_rows(*actors_, state);
+}
+
+status actor_host::check_clients_for_split(const store_view& state) const {
+  return check_workers_for_split(state);
+}
+
+status actor_host::prepare_split(machine_state& state) const {
+  return prepare_actor_rows(state);
+}
+
+void actor_host::cancel_split(machine_state& state) const {
+  unprepare_actor_rows(state);
 }
 
 void actor_host::inherit(machine_state& state, std::uint32_t earlier_shards) const {
@@ -275,7 +289,9 @@ void actor_host::enable(const feature_set& common, machine_state& state) const {
       const auto replaced = actor_features::version_of(state, other);
       if (replaced != 0)
         state.erase(std::string{actor_features::rows} + other);
-      actor_features::write(state, feature, {std::max(version, replaced), before.has_foreign_rows});
+      const auto is_prepared = actor_features::is_actor(feature) && are_actor_rows_prepared(state);
+      actor_features::write(state, feature,
+                            {std::max(version, replaced), before.has_foreign_rows, is_prepared});
     }
 }
 

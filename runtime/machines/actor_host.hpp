@@ -74,8 +74,12 @@ public:
   void skip_past(machine_state& state, std::uint64_t floor) const override;
   void set_shard(std::string_view keyspace, std::uint32_t shard) override;
   void run_in_shard(std::uint32_t shards) override { shards_ = shards; }
-  /// These two use the rules of this program, also those that `state` has not enabled.
+  /// Uses the rules of this program, also those that `state` has not enabled.
   [[nodiscard]] status check_split(const store_view& state) const override;
+  [[nodiscard]] status check_clients_for_split(const store_view& state) const override;
+  /// Uses only the enabled rules, and so does `inherit` afterwards, because the members' programs may differ.
+  [[nodiscard]] status prepare_split(machine_state& state) const override;
+  void cancel_split(machine_state& state) const override;
   void inherit(machine_state& state, std::uint32_t earlier_shards) const override;
   [[nodiscard]] bool needs_pruning(const store_view& state) const override;
   void prune(machine_state& state) const override;

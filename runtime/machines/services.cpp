@@ -97,6 +97,21 @@ service_id id_of(const command_view& c) {
   return static_cast<service_id>(c.body.front());
 }
 
+bool service_has_rows(const store_view& part) {
+  auto found = false;
+  part.scan({}, {}, [&](std::string_view, std::string_view) {
+    found = true;
+    return false;
+  });
+  return found;
+}
+
+failure refusal_of_service(service_id id, failure refusal) {
+  if (id >= own_services_from)
+    refusal.message = "service " + std::to_string(id) + ": " + refusal.message;
+  return refusal;
+}
+
 }  // namespace
 
 services::services(list machines) : machines_(std::move(machines)) {
@@ -180,27 +195,48 @@ void services::set_shard(std::string_view keyspace, std::uint32_t shard) {
 status services::check_split(const store_view& state) const {
   for (const auto& [id, machine] : machines_) {
     const part_of<store_view> part{id, state};
-    auto has_rows = false;
-    part.scan({}, {}, [&](std::string_view, std::string_view) {
-      has_rows = true;
-      return false;
-    });
     const auto* aware = dynamic_cast<const shard_aware*>(machine.get());
     auto refusal = aware != nullptr ? aware->check_split(part) : shard_aware::check_split(part);
-    if (!refusal || !has_rows)
-      continue;
-    if (id >= own_services_from)
-      refusal->message = "service " + std::to_string(id) + ": " + refusal->message;
-    return refusal;
+    if (refusal && service_has_rows(part))
+      return refusal_of_service(id, std::move(*refusal));
   }
   return {};
+}
+
+status services::check_clients_for_split(const store_view& state) const {
+  for (const auto& [id, machine] : machines_)
+    if (const auto* aware = dynamic_cast<const shard_aware*>(machine.get()))
+      if (auto refusal = aware->check_clients_for_split(part_of<store_view>{id, state}))
+        return refusal_of_service(id, std::move(*refusal));
+  return {};
+}
+
+status services::prepare_split(machine_state& state) const {
+  for (const auto& [id, machine] : machines_) {
+    service_state part{id, state};
+    const auto* aware = dynamic_cast<const shard_aware*>(machine.get());
+    if (auto refusal = aware != nullptr ? aware->prepare_split(part) : shard_aware::check_split(part)) {
+      cancel_split(state);
+      return refusal_of_service(id, std::move(*refusal));
+    }
+  }
+  return {};
+}
+
+void services::cancel_split(machine_state& state) const {
+  for (const auto& [id, machine] : machines_) {
+    service_state part{id, state};
+    if (const auto* aware = dynamic_cast<const shard_aware*>(machine.get()))
+      aware->cancel_split(part);
+  }
 }
 
 void services::inherit(machine_state& state, std::uint32_t earlier_shards) const {
   for (const auto& [id, machine] : machines_) {
     service_state part{id, state};
+    // A service with rows has accepted already. Another check could depend on this member's program.
     if (const auto* aware = dynamic_cast<const shard_aware*>(machine.get());
-        aware != nullptr && !aware->check_split(part))
+        aware != nullptr && (service_has_rows(part) || !aware->check_split(part)))
       aware->inherit(part, earlier_shards);
   }
 }

@@ -52,6 +52,10 @@ public:
   void set_shard(std::string_view keyspace, std::uint32_t shard) override;
   /// A service without rows need not be able to split.
   [[nodiscard]] status check_split(const store_view& state) const override;
+  [[nodiscard]] status check_clients_for_split(const store_view& state) const override;
+  /// Every service must accept, because one without rows could get some before the shard is sealed.
+  [[nodiscard]] status prepare_split(machine_state& state) const override;
+  void cancel_split(machine_state& state) const override;
   void inherit(machine_state& state, std::uint32_t earlier_shards) const override;
   [[nodiscard]] bool needs_pruning(const store_view& state) const override;
   void prune(machine_state& state) const override;

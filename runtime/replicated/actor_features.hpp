@@ -52,6 +52,14 @@ inline constexpr std::string_view rows_end = "\x01";
   return std::string{actor}.append("@").append(keyspace);
 }
 
+/// Returns the METHOD in a rule's feature. It includes the form of the keys, on which all programs must agree too.
+[[nodiscard]] inline std::string_view split_method(const detail::collection_split& rule) {
+  using split = detail::collection_split;
+  if (rule.how == split::method::by_key)
+    return rule.keys == split::key_form::integer ? "integer_split_by_key" : "split_by_key";
+  return rule.how == split::method::copied ? "split_copied" : "split_first";
+}
+
 /// Returns "ACTOR@METHOD:NAME", with each byte of the name that is not plain in hexadecimal. The library's own rules are
 /// the same in all programs, and so are no features.
 [[nodiscard]] inline std::optional<std::string> split_rule(std::string_view actor,
@@ -59,8 +67,7 @@ inline constexpr std::string_view rows_end = "\x01";
   using split = detail::collection_split;
   if (rule.keys == split::key_form::raw)
     return std::nullopt;
-  const auto* const other = rule.how == split::method::copied ? "@split_copied:" : "@split_first:";
-  auto feature = std::string{actor}.append(rule.how == split::method::by_key ? "@split_by_key:" : other);
+  auto feature = std::string{actor}.append("@").append(split_method(rule)).append(":");
   constexpr std::string_view digits = "0123456789abcdef";
   for (const auto c : rule.name)
     if (const auto byte = static_cast<unsigned char>(c); byte >= ' ' && byte <= '~' && c != '/' && c != '%')
@@ -74,12 +81,17 @@ inline constexpr std::string_view rows_end = "\x01";
 struct enabled {
   std::uint32_t version = 0;      ///< 0: it is not enabled
   bool has_foreign_rows = false;  ///< of an actor, from a split until the end of pruning
+  bool is_prepared = false;       ///< of an actor, while its shard is prepared for a split
 };
 
 [[nodiscard]] inline enabled read(const store_view& state, std::string_view feature) {
   const auto row = state.get(std::string{rows}.append(feature));
-  return row ? enabled{byte_reader{*row}.little<std::uint32_t>(), row->size() > sizeof(std::uint32_t)}
-             : enabled{};
+  if (!row)
+    return {};
+  const auto has_flag = [&](char flag) {
+    return row->find(flag, sizeof(std::uint32_t)) != std::string::npos;
+  };
+  return {byte_reader{*row}.little<std::uint32_t>(), has_flag('f'), has_flag('p')};
 }
 
 inline void write(machine_state& state, std::string_view feature, const enabled& value) {
@@ -87,6 +99,8 @@ inline void write(machine_state& state, std::string_view feature, const enabled&
   put_little(row, value.version);
   if (value.has_foreign_rows)
     row += 'f';
+  if (value.is_prepared)
+    row += 'p';
   state.put(std::string{rows}.append(feature), std::move(row));
 }
 

@@ -28,7 +28,7 @@ detail::collection run_store::map_named(std::string_view name) const {
 }
 
 detail::collection run_store::stopped_index(const handler_call& call) {
-  return {call, detail::collection::kind::map, stopped_index_name};
+  return {call, detail::collection::kind::map, stopped_runs_map};
 }
 
 workflow_wire::Step* run_store::open_step() {

@@ -41,7 +41,6 @@ public:
 
   void save();
 
-  static constexpr std::string_view stopped_index_name = "stopped runs";
   /// The keys of the stopped runs of the call's actor.
   [[nodiscard]] static detail::collection stopped_index(const handler_call& call);
 

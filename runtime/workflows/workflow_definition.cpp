@@ -54,8 +54,8 @@ void add_workflow_handlers(replicated_actor& actor, const std::shared_ptr<const 
   using workflow_wire::Control;
   namespace names = workflow_messages;
   actor.workflow = flow;
-  actor.splits.push_back({std::string{run_store::stopped_index_name},
-                          detail::collection_split::method::by_key, detail::collection_split::key_form::raw});
+  actor.splits.push_back({std::string{stopped_runs_map}, detail::collection_split::method::by_key,
+                          detail::collection_split::key_form::raw});
   const auto control = [flow](bool (run_turn::*record)(const Control&)) {
     return [flow, record](const Control& request, const handler_call& call) {
       auto run = run_turn::execute(*flow, call, [&](run_turn& turn) { return (turn.*record)(request); });

@@ -190,6 +190,9 @@ TEST_CASE("split rules: a worker must state the number of shards once the keyspa
   };
   CHECK((grant(*whole, std::nullopt).epoch() != 0 && grant(*whole, 0).epoch() != 0 &&
          grant(*whole, 1).epoch() != 0));
+  CHECK(!whole->host.check_clients_for_split(whole->rows));
+  CHECK(grant(*whole, std::nullopt).epoch() != 0);
+  CHECK(mentions(whole->host.check_clients_for_split(whole->rows).value().message, "--force"));
   CHECK(grant(*whole, 2).other_shards());
   CHECK(consume(*child, std::nullopt).code == errc::precondition_failed);
   CHECK(mentions(consume(*child, std::nullopt).body, "4 shards"));
@@ -197,6 +200,97 @@ TEST_CASE("split rules: a worker must state the number of shards once the keyspa
     CHECK((grant(*child, stated).other_shards() && grant(*child, stated).shards() == 4));
   CHECK(child->list(effect_wire::Selection::CONSUMERS).consumers().empty());
   CHECK(grant(*child, 4).epoch() != 0);
+}
+
+TEST_CASE("split rules: a live split uses the enabled rules, whatever a member's program has") {
+  const auto group = visited_group(40);
+  const auto declaring = visits_program<declared_visits>();
+  const actor_host upgraded{declaring};
+  CHECK(mentions(upgraded.prepare_split(group->rows).value().message, quoted("pages/seen")));
+  CHECK(!group->rows.get(effect_rows::prepared));
+  upgraded.enable(upgraded.features(), group->rows);
+  REQUIRE(!group->host.prepare_split(group->rows));
+  std::vector<std::size_t> left;
+  for (const auto& program : {visits_program<visits>(), declaring}) {
+    split_group child{program, "site", 1, 2};
+    child.copy_rows_of(*group);
+    child.host.inherit(child.rows, 1);
+    CHECK(!child.rows.get(effect_rows::prepared));
+    while (child.host.needs_pruning(child.rows))
+      child.host.prune(child.rows);
+    left.push_back(child.count_rows("visits"));
+  }
+  CHECK(left.front() == left.back());
+  CHECK((left.front() > 0 && left.front() < 40));
+}
+
+struct defers_visits {
+  static std::int64_t key(const Visit& visit) { return visit.user; }
+  static std::int64_t key(const Remind&) { return 0; }
+
+  /// Has a timer or a letter count the visit.
+  void on(const Visit& visit, state& rows) const {
+    if (visit.user == 0)
+      rows.schedule("count", std::chrono::seconds{1}, Remind{});
+    else
+      rows.send<defers_visits>("visits", Remind{});
+  }
+  void on(const Remind&, state& rows) const {
+    rows.value<std::uint64_t>("total").put(rows.value<std::uint64_t>("total").get_or() + 1);
+  }
+  [[nodiscard]] std::uint64_t on(const CountVisits&, const state& rows) const {
+    return rows.value<std::uint64_t>("total").get_or();
+  }
+};
+
+TEST_CASE("split rules: a prepared shard gets no data without a rule, and loses no timer or letter for it") {
+  const std::map<std::string, std::function<void(split_group&)>> endings{
+      {"cancel", [](split_group& one) { one.host.cancel_split(one.rows); }},
+      {"restore", [](split_group& one) { one.host.skip_past(one.rows, 1); }}};
+  for (const auto& [name, end_split] : endings)
+    for (const std::int64_t user : {0, 1}) {
+      split_group group{visits_program<defers_visits>(), "site", 0, 1};
+      REQUIRE(!group.host.prepare_split(group.rows));
+      group.enable_features();  // after the preparation
+      const auto send = [&](const auto& message) {
+        return group.apply(encode_request<defers_visits>("visits", message).body, command_kind::machine,
+                           start_ms);
+      };
+      const auto refused = send(Remind{});
+      CHECK((refused.code == errc::overloaded && mentions(refused.body, quoted("total"))));
+      REQUIRE(send(Visit{user}).code == errc::ok);
+      effect_wire::Request tick;
+      tick.mutable_tick();
+      group.apply(tick, start_ms + 5'000);
+      CHECK((group.head().awaits_split() && group.head().timers() + group.head().letters() == 1));
+      CHECK(group.count_rows("visits") == 0);
+      end_split(group);
+      group.apply(tick, start_ms + 5'000);
+      CHECK(group.ask<defers_visits>("visits", CountVisits{}) == 1);
+      CHECK(group.head().timers() + group.head().letters() + group.head().dead_next() == 0);
+    }
+}
+
+TEST_CASE("split rules: a Deliver that a prepared shard cannot take is executed once afterwards") {
+  split_group group{visits_program<defers_visits>(), "site", 0, 1};
+  group.enable_features();
+  REQUIRE(!group.host.prepare_split(group.rows));
+  effect_wire::Request request;
+  request.mutable_deliver()->set_shards(1);
+  auto& letter = *request.mutable_deliver()->add_letters();
+  letter.mutable_to()->set_keyspace("site");
+  letter.mutable_to()->set_actor("visits");
+  letter.mutable_to()->set_key("0");
+  letter.set_type(std::string{Remind::message_name});
+  letter.set_body(encode_value(Remind{}));
+  letter.set_source(9);
+  const auto is_taken = [&] {
+    return effect_rows::parse<effect_wire::Receipt>(group.apply(request, start_ms).body).has_last();
+  };
+  CHECK(!is_taken());
+  group.host.cancel_split(group.rows);
+  CHECK((is_taken() && is_taken()));
+  CHECK(group.ask<defers_visits>("visits", CountVisits{}) == 1);
 }
 
 struct stops_at_wake {
@@ -230,6 +324,21 @@ TEST_CASE("split rules: each stopped run is listed by one shard") {
   }
   CHECK(listed == 20);
   CHECK(rows == parent.count_rows("tour"));
+}
+
+TEST_CASE("split rules: a stopped run needs no declared rule in a live split") {
+  split_group group{program_of({make_workflow<stops_at_wake>("tour")}), "site", 0, 1};
+  group.enable_features();
+  group.apply(encode_request<workflow<stops_at_wake>>("tour", Visit{1}).body, command_kind::machine,
+              start_ms);
+  REQUIRE(!group.host.prepare_split(group.rows));
+  effect_wire::Request tick;
+  tick.mutable_tick();
+  group.apply(tick, start_ms + 5'000);
+  workflow_wire::List stopped;
+  stopped.add_statuses(workflow_wire::STOPPED);
+  CHECK(group.runs("tour", stopped).runs_size() == 1);
+  CHECK(!group.host.prepare_split(group.rows));
 }
 
 }  // namespace quorate::testing::actor_split::rules
