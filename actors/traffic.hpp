@@ -46,6 +46,9 @@ struct shard_selector {
   std::string machine = {};  ///< that the body was encoded for; empty: any
   /// The keyspace's number of shards, to which `shard` refers. 0: not stated, which a keyspace that has been split refuses.
   std::uint32_t shards = 0;
+  /// With `every`: the responses will be merged, so during a split one parent may respond instead of its two children.
+  /// Otherwise the read waits for the children.
+  bool merged = false;
 };
 
 /// What one client asks of the cluster.

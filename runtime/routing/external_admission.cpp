@@ -52,7 +52,7 @@ struct external_admission::shard_step {
   const principal& who;
   std::uint64_t client = 0;
   const keyspace_routes& keyspace;
-  std::uint32_t shard = 0;
+  const shards::Shard& row;
   bool disks_full = false;
   time_point now{};
   group_calls admitted = {};
@@ -61,6 +61,9 @@ struct external_admission::shard_step {
   bool look_again = false;
   bool is_unchecked = false;  ///< see marks_unchecked
 
+  [[nodiscard]] keyspace_admission::target target(const shard_scope& scope) const {
+    return {keyspace, row.shard(), scope, row.shards()};
+  }
   /// Returns whether the verdict admits the call.
   bool note(const routing_policy::verdict& verdict) {
     look_again = look_again || verdict.look_again;
@@ -83,7 +86,7 @@ void external_admission::admit_commands(shard_step& step) {
       verdict = admission_.authorize(c.who, {}, step.now);
     } else if (const auto parts = split_scope(c.body.view()); verdict.code == errc::ok && parts) {
       const command_view view{c.id, c.done_below, c.kind, c.key, parts->body, c.idempotency, c.who};
-      verdict = admission_.admit_command(view, {step.keyspace, step.shard, parts->scope}, step.now);
+      verdict = admission_.admit_command(view, step.target(parts->scope), step.now);
       if (admission_.marks_admin(c.who))
         c.who.generation = admin_generation;
       own.frees_space = step.disks_full && admission_.command_frees_space(step.keyspace.machine, view);
@@ -103,8 +106,7 @@ void external_admission::admit_queries(shard_step& step) {
     if (!fits_in_batch({}, q.request, {}))
       verdict = {errc::too_large, "the query exceeds the size limit"};
     else if (const auto parts = split_scope(q.request.view()))
-      verdict =
-          admission_.admit_query(step.who, parts->body, {step.keyspace, step.shard, parts->scope}, step.now);
+      verdict = admission_.admit_query(step.who, parts->body, step.target(parts->scope), step.now);
     if (!step.note(verdict)) {
       step.refused.answers.push_back({q.id, verdict.code, payload{std::move(verdict.why)}});
       continue;
@@ -181,7 +183,7 @@ std::optional<external_admission::verdicts> external_admission::admit(const exte
     }
     shard_step step{group,         who,
                     client,        *keyspace,
-                    row->shard(),  disks_full,
+                    *row,          disks_full,
                     now,           {group.group, group.timeout},
                     {group.group}, std::move(begun)};
     step.is_unchecked = !who.name.empty() && marks_unchecked(view);

@@ -108,7 +108,7 @@ routing_policy::verdict keyspace_admission::admit_blindly(const principal_view& 
 routing_policy::verdict keyspace_admission::check(const principal_view& who, std::vector<access_need> needs,
                                                   std::vector<access_need> further, const target& to,
                                                   time_point now, std::string_view message) const {
-  const auto shards = static_cast<std::uint32_t>(to.keyspace.shards.size());
+  const auto shards = to.shards != 0 ? to.shards : static_cast<std::uint32_t>(to.keyspace.shards.size());
   if (auto wrong = check_scope(to.scope, needs, to.shard, shards))
     return {wrong->code, std::move(wrong->message)};
   if (!needs_checking(who))
@@ -175,8 +175,11 @@ routing_policy::verdict keyspace_admission::admit(const client_request& request,
 
 routing_policy::verdict keyspace_admission::admit_stream(const feed_subscribe& request,
                                                          const keyspace_routes& keyspace, time_point now) {
-  return check(request.who, request.needs, {},
-               {keyspace, request.shards.shard, scope_selected(request.shards, request.key)}, now);
+  const auto scope = scope_selected(request.shards, request.key);
+  // The keyspace may have been split since the stream began.
+  const auto shard = scope.key ? shard_of(*scope.key, static_cast<std::uint32_t>(keyspace.shards.size()))
+                               : request.shards.shard;
+  return check(request.who, request.needs, {}, {keyspace, shard, scope}, now);
 }
 
 keyspace_admission::stream_view keyspace_admission::view_of_stream(const principal_view& who,

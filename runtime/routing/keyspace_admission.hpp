@@ -27,6 +27,8 @@ public:
     const keyspace_routes& keyspace;
     std::uint32_t shard = 0;
     shard_scope scope = {};
+    std::uint32_t shards =
+        0;  ///< to which `shard` refers, which is smaller for a parent; 0: the keyspace's number
   };
   /// What a user may see of a raw event stream.
   struct stream_view {

@@ -2,10 +2,23 @@
 #include "runtime/routing/keyspace_routes.hpp"
 
 #include "runtime/shards/map_identity.hpp"
+#include "runtime/shards/shard_ancestry.hpp"
 
 #include <algorithm>
 
 namespace quorate {
+
+const parent_route* keyspace_routes::find_parent(group_id group) const {
+  const auto found =
+      std::ranges::find_if(parents, [&](const parent_route& p) { return p.route.group == group; });
+  return found == parents.end() ? nullptr : &*found;
+}
+
+const parent_route* keyspace_routes::find_parent(std::uint32_t shard, std::uint32_t count) const {
+  const auto found = std::ranges::find_if(
+      parents, [&](const parent_route& p) { return p.shard == shard && p.shards == count; });
+  return found == parents.end() ? nullptr : &*found;
+}
 
 shard_route route_of(const shards::Shard& row) {
   shard_route route{group_id{row.group()}, row.version()};
@@ -44,6 +57,17 @@ keyspace_routes routes_of(const shard_map& map, const keyspace_entry& keyspace) 
   routes.shards.reserve(keyspace.shards.size());
   for (const auto& row : keyspace.shards)
     routes.shards.push_back(route_of(*row));
+  for (const auto& parent : map.parents()) {
+    if (parent->keyspace() != routes.name || !descends_from(routes.shards.size(), parent->shards()))
+      continue;
+    // A restore may have replaced a child, whose keys the parent must then no longer serve.
+    const auto serves = [&](std::uint32_t group) {
+      const auto child = map.find(group_id{group});
+      return child && map.unsealed_parent(*child) == parent;
+    };
+    routes.parents.push_back({route_of(*parent), parent->shard(), parent->shards(),
+                              !serves(parent->first_child()) || !serves(parent->first_child() + 1)});
+  }
   return routes;
 }
 

@@ -17,6 +17,20 @@ struct shard_route {
   friend bool operator==(const shard_route&, const shard_route&) = default;
 };
 
+/// A group that had the keys of several shards before a split, and still exists.
+struct parent_route {
+  shard_route route;
+  std::uint32_t shard = 0;
+  std::uint32_t shards = 0;  ///< the keyspace's number before that split
+  bool sealed = false;       ///< new requests go to its children
+
+  /// \pre `children` is `shards` times a power of two
+  [[nodiscard]] bool precedes(std::uint32_t child, std::size_t children) const {
+    return child / (children / shards) == shard;
+  }
+  friend bool operator==(const parent_route&, const parent_route&) = default;
+};
+
 struct keyspace_routes {
   std::string name;
   std::string machine = {};
@@ -26,6 +40,12 @@ struct keyspace_routes {
   std::vector<shard_route> shards = {};  ///< by shard number
   std::uint32_t split_from = 0;          ///< see shards::Keyspace
   std::uint64_t id = 0;                  ///< see identity_of; 0 from an earlier release
+  /// By group ID, so a parent comes before its children. Clients of earlier releases do not read them.
+  std::vector<parent_route> parents = {};
+
+  /// These two return null if there is none.
+  [[nodiscard]] const parent_route* find_parent(group_id group) const;
+  [[nodiscard]] const parent_route* find_parent(std::uint32_t shard, std::uint32_t count) const;
   friend bool operator==(const keyspace_routes&, const keyspace_routes&) = default;
 };
 

@@ -173,6 +173,8 @@ void router::answer(const routes_request& request, bool current, out& o) const {
     std::set<node_id> named;
     for (const auto& shard : routes->shards)
       named.insert(shard.nodes.begin(), shard.nodes.end());
+    for (const auto& parent : routes->parents)
+      named.insert(parent.route.nodes.begin(), parent.route.nodes.end());
     for (const auto& [id, node] : nodes_in(*view_->record))
       if (named.contains(id))
         reply.nodes.push_back({id, node->name(), node->address()});
@@ -248,7 +250,7 @@ void router::update_routes(const shard_map* before) {
   for (const auto& [name, keyspace] : map.keyspaces()) {
     const auto* old = before != nullptr && core_.find(name) != nullptr ? before->find(name) : nullptr;
     if (old == nullptr || old->shards != keyspace.shards || before->history() != map.history() ||
-        old->settings.dropping() != keyspace.settings.dropping())
+        old->settings.dropping() != keyspace.settings.dropping() || !core_.find(name)->parents.empty())
       core_.update(routes_of(map, keyspace));
   }
 }

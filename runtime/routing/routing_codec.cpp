@@ -4,6 +4,7 @@
 
 #include "actors/bytes.hpp"
 #include "runtime/encoding/varint.hpp"
+#include "runtime/shards/shard_ancestry.hpp"
 
 #include <algorithm>
 #include <limits>
@@ -54,6 +55,8 @@ void routing_fields(T& x, F& f) {
     f(x.group, x.status, x.outcomes, x.refusals, x.answers, x.parts);
   else if constexpr (std::same_as<type, shard_route>)
     f(x.group, x.version, x.nodes, x.members);
+  else if constexpr (std::same_as<type, parent_route>)
+    f(x.route, x.shard, x.shards, x.sealed);
   else if constexpr (std::same_as<type, keyspace_routes>)
     f(x.name, x.machine, x.history, x.version, x.dropping, x.shards);
   else if constexpr (std::same_as<type, node_address>)
@@ -203,8 +206,11 @@ std::string encode_routing(const routes_reply& message) {
   routing_writer write{wire_size(message)};
   write(message);
   // These follow the message, where earlier releases ignore them.
-  if (message.routes.split_from != 0 || message.routes.id != 0)
-    write(message.routes.split_from, message.routes.id);
+  const auto& routes = message.routes;
+  if (routes.split_from != 0 || routes.id != 0 || !routes.parents.empty())
+    write(routes.split_from, routes.id);
+  if (!routes.parents.empty())
+    write(routes.parents);
   return write.take();
 }
 
@@ -236,6 +242,14 @@ bool decode_routing(const payload& bytes, routes_reply& message) {
     message.routes.split_from = split_from;
     message.routes.id = id;
   }
+  std::vector<parent_route> parents;
+  if (!read.at_end())
+    read(parents);
+  const auto fits = [&](const parent_route& p) {
+    return descends_from(message.routes.shards.size(), p.shards);
+  };
+  if (read.ok() && std::ranges::all_of(parents, fits))
+    message.routes.parents = std::move(parents);
   return true;
 }
 

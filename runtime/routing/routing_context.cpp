@@ -40,6 +40,11 @@ void node_observations::add_response_time(duration took, time_point now) {
   usual = std::min(usual + (took - usual) / (took > usual ? 4 : 16), node_timeout_max / 4);
 }
 
+void routed_stream::add_credits(std::size_t bytes) {
+  constexpr std::int64_t most = std::int64_t{1} << 40;
+  credits = std::min(credits + static_cast<std::int64_t>(std::min<std::size_t>(bytes, most)), most);
+}
+
 payload why_refused(errc code, const shard_selector& shard) {
   const auto name = "shard " + std::to_string(shard.shard) + " of keyspace " + quoted(shard.keyspace);
   switch (code) {
@@ -111,7 +116,7 @@ void routing_context::finish_part(const routed_request& part, client_reply reply
     reply = {
         {}, errc::too_large, payload{"the shards' responses exceed 64 MiB; ask for fewer keys at a time"}};
   } else if (reply.code == errc::ok) {
-    merged.responses[part.request.shards.shard] = std::move(reply.body);
+    merged.responses[part.part] = std::move(reply.body);
     if (--merged.missing > 0)
       return;
     reply = {{}, errc::ok, join_responses(merged.responses)};

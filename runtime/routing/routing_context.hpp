@@ -41,6 +41,26 @@ struct routed_request {
   bool is_stream = false;
   group_id ended{};                      ///< a group that turned it away for good; 0: none
   std::shared_ptr<merged_read> of = {};  ///< set in the parts of a read of every shard
+  std::size_t part = 0;                  ///< the position of its response there
+
+  /// Whether a node has addressed exactly one group, which may be a parent, by its shard and number of shards.
+  [[nodiscard]] bool names_group() const {
+    return request.from_node && request.shards.part == shard_selector::scope::shard &&
+           request.shards.shards != 0;
+  }
+};
+
+/// What a stream keeps when it goes from one group to another.
+struct routed_stream {
+  feed_subscribe request;
+  std::int64_t credits = 0;              ///< of the owner; below 0 after a large row
+  std::optional<std::string> last = {};  ///< the key of the last row delivered
+  bool told = false;                     ///< the owner has had a part
+  std::uint64_t first_told = 0;          ///< the start of the window in that part
+  std::uint64_t keyspace_id = 0;         ///< that the positions belong to
+  group_id ended{};                      ///< a sealed parent that it has left; 0: none
+
+  void add_credits(std::size_t bytes);
 };
 
 struct merged_read {
@@ -89,7 +109,7 @@ struct routing_context {
   std::vector<std::uint64_t> finished_lines;
   std::vector<routed_request> rerouted;
   std::vector<token> ended_streams;
-  std::vector<feed_subscribe> rerouted_streams;
+  std::vector<routed_stream> rerouted_streams;
 
 private:
   void uncount(const routed_request& r);

@@ -17,6 +17,7 @@ constexpr duration report_lifetime = std::chrono::milliseconds{100};
 constexpr duration holder_lost_after = std::chrono::seconds{1};
 /// A smaller difference between round trips does not outweigh the larger batches at one member.
 constexpr duration holder_nearer_by = std::chrono::milliseconds{10};
+constexpr duration holder_start_max = std::chrono::seconds{1};
 
 }  // namespace
 
@@ -115,7 +116,7 @@ shard_holders::choice shard_holders::choose(call_kind kind, time_point now, node
   auto probed = false;
   for (auto& h : holders_)
     probed = probe(h, pause_, now) || probed;
-  if (probed)
+  if (probed && now >= starting_until_)
     pause_ = std::min(2 * pause_, holder_pause_max);
   return {{}, refusal(kind, now)};
 }
@@ -198,6 +199,11 @@ void shard_holders::report(node_id node, const shard_status& status, time_point 
   found->status = status;
   found->reported = now;
   found->awaited_since = distant_future;
+}
+
+void shard_holders::expect_start(time_point now) {
+  starting_until_ = now + holder_start_max;
+  pause_ = pause_min;
 }
 
 void shard_holders::avoid(node_id node, time_point now) {

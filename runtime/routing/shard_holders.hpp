@@ -39,6 +39,8 @@ public:
   void report(node_id node, const shard_status& status, time_point now);
   /// The node responds but does not complete calls, so others are preferred for a while.
   void avoid(node_id node, time_point now);
+  /// The group is a new child, which may start at any moment. For a while, the pause does not grow.
+  void expect_start(time_point now);
   /// A call has completed.
   void progress() { pause_ = pause_min; }
   /// The time that a call to this node needs for the round trips alone, with a margin: to the node, and from
@@ -87,6 +89,7 @@ private:
   member_trials writes_;
   member_trials reads_;  ///< linearizable ones
   duration pause_ = pause_min;
+  time_point starting_until_ = distant_past;
   bool blocked_ = false;
 };
 

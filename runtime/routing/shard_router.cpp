@@ -2,6 +2,8 @@
 #include "runtime/routing/shard_router.hpp"
 
 #include "actors/wording.hpp"
+#include "runtime/shards/shard_ancestry.hpp"
+#include "runtime/shards/shard_count.hpp"
 
 #include <algorithm>
 
@@ -11,6 +13,10 @@ namespace {
 
 /// A channel looks through all its calls when one is due, so it does that no more often than this.
 constexpr duration channel_resolution = std::chrono::milliseconds{2};
+
+failure routed_keyspace_dropped(std::string_view keyspace) {
+  return {errc::no_such_keyspace, "keyspace " + quoted(keyspace) + " was dropped"};
+}
 
 }  // namespace
 
@@ -32,37 +38,107 @@ void shard_router::update(keyspace_routes routes) {
   auto& known = found->second;
   if (!added && known.history == routes.history && known.version > routes.version)
     return;
-  for (std::size_t i = 0; i < known.shards.size(); ++i) {
-    const auto used = channels_.find(known.shards[i].group);
-    if (used == channels_.end())
-      continue;
-    auto& c = used->second;
-    if (i >= routes.shards.size() || routes.shards[i].group != used->first ||
-        routes.history != known.history) {
-      retire(used->first, {errc::compacted, "Keyspace " + quoted(routes.name) +
-                                                " was restored or created anew. Read the current state and "
-                                                "watch from there."});
-      continue;
-    }
-    if (routes.dropping)
-      c.streams.retire({errc::no_such_keyspace, "keyspace " + quoted(routes.name) + " was dropped"});
-    else if (routes.shards[i] == c.holders.route())
-      continue;
-    c.holders.update(routes.shards[i]);
-    c.retry_waiting();
-    touch(c);
+  const auto before = std::exchange(known, std::move(routes));
+  if (before.history != known.history) {
+    retire_all(before, why_replaced(known.name));
+    return;
   }
-  known = std::move(routes);
+  for (auto& parent : known.parents)
+    if (const auto* earlier = before.find_parent(parent.route.group))
+      parent.sealed = parent.sealed || earlier->sealed;
+  const auto was_split =
+      known.split_from != 0 && known.id == before.id && known.shards.size() > before.shards.size();
+  if (known.split_from != 0 && known.id == before.id && context_.setup.at_most_once)
+    keep_unsettled_parents(before, known);
+  if (was_split)
+    release_turned_away(known.name);
+  for (const auto& parent : before.parents)
+    update_channel(parent.route.group, nullptr, known, was_split);
+  for (std::size_t i = 0; i < before.shards.size(); ++i) {
+    const auto group = before.shards[i].group;
+    const auto stays = i < known.shards.size() && known.shards[i].group == group;
+    update_channel(group, stays ? &known.shards[i] : nullptr, known, was_split);
+  }
+}
+
+void shard_router::keep_unsettled_parents(const keyspace_routes& before, keyspace_routes& routes) const {
+  auto gone = before.parents;
+  const auto shards = static_cast<std::uint32_t>(before.shards.size());
+  if (routes.shards.size() > shards)
+    for (std::uint32_t shard = 0; shard < shards; ++shard)
+      gone.push_back({before.shards[shard], shard, shards});
+  std::erase_if(gone, [&](const parent_route& parent) {
+    const auto used = channels_.find(parent.route.group);
+    return used == channels_.end() || used->second.writes.size() == 0 ||
+           routes.find_parent(parent.route.group) != nullptr ||
+           !descends_from(routes.shards.size(), parent.shards);
+  });
+  for (auto& parent : gone)
+    parent.sealed = true;
+  routes.parents.insert(routes.parents.begin(), gone.begin(), gone.end());
+}
+
+void shard_router::update_channel(group_id group, const shard_route* next, const keyspace_routes& routes,
+                                  bool was_split) {
+  const auto used = channels_.find(group);
+  if (used == channels_.end())
+    return;
+  auto& c = used->second;
+  const auto* parent = next == nullptr ? routes.find_parent(group) : nullptr;
+  if (was_split)
+    c.streams.end_if([&](const feed_subscribe& request) -> status {
+      if (request.shards.part == shard_selector::scope::key)
+        return {};
+      return other_shard_count(routes.name, request.shards.shards,
+                               static_cast<std::uint32_t>(routes.shards.size()));
+    });
+  if (parent != nullptr ? parent->sealed : was_split)
+    c.streams.hand_over();
+  if (parent != nullptr)
+    next = &parent->route;
+  if (next == nullptr) {
+    retire(group, why_replaced(routes.name));
+    return;
+  }
+  if (routes.dropping)
+    c.streams.retire(routed_keyspace_dropped(routes.name));
+  else if (parent == nullptr && *next == c.holders.route())
+    return;
+  if (parent != nullptr && parent->sealed)
+    c.writes.end();
+  if (*next != c.holders.route() || routes.dropping)
+    c.holders.update(*next);
+  c.retry_waiting();
+  touch(c);
+}
+
+void shard_router::note_seal(std::string_view keyspace, group_id group) {
+  const auto found = keyspaces_.find(keyspace);
+  if (found == keyspaces_.end())
+    return;
+  for (auto& parent : found->second.parents)
+    if (parent.route.group == group && !std::exchange(parent.sealed, true))
+      update_channel(group, nullptr, found->second, false);
 }
 
 void shard_router::remove(std::string_view keyspace) {
   const auto found = keyspaces_.find(keyspace);
   if (found == keyspaces_.end())
     return;
-  const failure dropped{errc::no_such_keyspace, "keyspace " + quoted(keyspace) + " was dropped"};
-  for (const auto& route : found->second.shards)
-    retire(route.group, dropped);
+  retire_all(found->second, routed_keyspace_dropped(keyspace));
   keyspaces_.erase(found);
+}
+
+failure shard_router::why_replaced(std::string_view keyspace) {
+  return {errc::compacted, "Keyspace " + quoted(keyspace) +
+                               " was restored or created anew. Read the current state and watch from there."};
+}
+
+void shard_router::retire_all(const keyspace_routes& routes, const failure& why) {
+  for (const auto& parent : routes.parents)
+    retire(parent.route.group, why);
+  for (const auto& route : routes.shards)
+    retire(route.group, why);
 }
 
 void shard_router::retire(group_id group, const failure& why) {
@@ -77,11 +153,13 @@ void shard_router::retire(group_id group, const failure& why) {
   channels_.erase(found);
 }
 
-shard_router::channel& shard_router::channel_of(const keyspace_routes& routes, std::uint32_t shard) {
-  const auto& route = routes.shards[shard];
-  auto& c = channels_.try_emplace(route.group, context_, routes.name, route).first->second;
-  touch(c);
-  return c;
+shard_router::channel& shard_router::channel_of(const keyspace_routes& routes, const shard_route& route,
+                                                time_point now) {
+  const auto [found, added] = channels_.try_emplace(route.group, context_, routes.name, route);
+  if (added && !routes.parents.empty())
+    found->second.holders.expect_start(now);
+  touch(found->second);
+  return found->second;
 }
 
 void shard_router::touch(channel& c) {
@@ -162,9 +240,9 @@ void shard_router::close(errc code, const payload& why) {
     retire(channels_.begin()->first, {code, std::string{why.view()}});
   for (auto& r : std::exchange(context_.rerouted, {}))
     context_.fail(r, code, why, false);
-  for (const auto& request : std::exchange(context_.rerouted_streams, {}))
-    if (streams_.erase(request.id) > 0)
-      context_.parts.push_back({request.id, {}, code, why});
+  for (const auto& stream : std::exchange(context_.rerouted_streams, {}))
+    if (streams_.erase(stream.request.id) > 0)
+      context_.parts.push_back({stream.request.id, {}, code, why});
   reject_held(time_point::max(), std::pair{code, why});
 }
 
@@ -193,11 +271,15 @@ void shard_router::flush(channel& c, time_point now) {
 bool shard_router::continue_requests(time_point now) {
   for (const auto id : std::exchange(context_.ended_streams, {}))
     streams_.erase(id);
-  for (auto& request : std::exchange(context_.rerouted_streams, {}))
-    if (streams_.contains(request.id))
-      route_stream(std::move(request), now);
-  for (auto& r : std::exchange(context_.rerouted, {}))
+  for (auto& stream : std::exchange(context_.rerouted_streams, {})) {
+    note_seal(stream.request.shards.keyspace, stream.ended);
+    if (streams_.contains(stream.request.id))
+      route_stream(std::move(stream), now);
+  }
+  for (auto& r : std::exchange(context_.rerouted, {})) {
+    note_seal(r.request.shards.keyspace, r.ended);
     route(std::move(r), knowledge::cached, now);
+  }
   for (const auto number : std::exchange(context_.finished_lines, {})) {
     auto& behind = lines_.at(number);
     if (behind.empty()) {
@@ -211,7 +293,8 @@ bool shard_router::continue_requests(time_point now) {
   for (const auto group : std::exchange(touched_, {}))
     if (const auto used = channels_.find(group); used != channels_.end())
       flush(used->second, now);
-  return !context_.finished_lines.empty() || !context_.rerouted.empty() || !context_.ended_streams.empty();
+  return !context_.finished_lines.empty() || !context_.rerouted.empty() || !context_.ended_streams.empty() ||
+         !context_.rerouted_streams.empty();
 }
 
 shard_router::effects shard_router::take(time_point now) {

@@ -22,6 +22,9 @@ namespace quorate {
 /// write was executed once, in the shard of its key. unknown_outcome means that it may have been, or may
 /// still be. Any other code means that it never will be. Of the writes of one `line`, at most one is
 /// unanswered at any shard.
+///
+/// During a split, a request by key goes to the shard's parent until that is known to be sealed. A request that names a
+/// shard waits for the child, or fails with precondition_failed if it has the old number of shards.
 class shard_router {
 public:
   struct effects {
@@ -50,7 +53,8 @@ public:
   shard_router& operator=(const shard_router&) = delete;
 
   /// Routes older than the known ones are ignored. If a shard has a new group, requests that the old one
-  /// cannot have executed go to the new one, and its streams end with `compacted`.
+  /// cannot have executed go to the new one, and its streams end with `compacted`. After a split, the streams of
+  /// keys go on, and those of whole shards end with precondition_failed.
   void update(keyspace_routes routes);
   void remove(std::string_view keyspace);
   void looked_up(std::string_view keyspace, lookup result, time_point now);
@@ -120,8 +124,8 @@ private:
     bool in_progress = false;
   };
   struct stream_place {
-    group_id group{};                            ///< 0: it waits for a lookup
-    std::optional<feed_subscribe> request = {};  ///< while it waits
+    group_id group{};                           ///< 0: it waits for a lookup
+    std::optional<routed_stream> waiting = {};  ///< while it waits
   };
   /// How current the knowledge is by which a request is routed.
   enum class knowledge : std::uint8_t { cached, current, unavailable };
@@ -131,13 +135,17 @@ private:
   [[nodiscard]] routing_policy::verdict admit(routed_request& r, const keyspace_routes* routes,
                                               time_point now);
   void dispatch(routed_request&& r, const keyspace_routes& routes, time_point now);
+  void dispatch_stream(routed_request& r, const keyspace_routes& routes, time_point now);
+  /// Returns the route of `shard`, or that of the parent which must see the request first.
+  [[nodiscard]] const shard_route& destination(const routed_request& r, const keyspace_routes& routes,
+                                               std::uint32_t shard);
   void read_every_shard(routed_request&& r, const keyspace_routes& routes, const payload& body,
                         time_point now);
-  void route_stream(feed_subscribe request, time_point now);
+  void route_stream(routed_stream stream, time_point now);
   void reject(routed_request& r, errc code, payload why);
   void hold(routed_request&& r);
   /// Null unless the stream waits to be routed.
-  [[nodiscard]] feed_subscribe* waiting_stream(token id);
+  [[nodiscard]] routed_stream* waiting_stream(token id);
   [[nodiscard]] std::vector<std::string> begin_lookups();
   /// Rejects the requests in `lines_` and `held_` whose deadlines are no later than `due_by`, by default as
   /// timed out.
@@ -145,10 +153,21 @@ private:
   /// Does the work that channels have left, and lets them send. Returns whether that has left more.
   bool continue_requests(time_point now);
 
-  [[nodiscard]] channel& channel_of(const keyspace_routes& routes, std::uint32_t shard);
+  /// A client that was idle during a split has sent its next writes to an erased parent. That stays in the routes until
+  /// its holders have refused them, so that their outcome is known.
+  void keep_unsettled_parents(const keyspace_routes& before, keyspace_routes& routes) const;
+  /// Adapts a group's channel, if it has one, to new routes. `next` is null unless the group is one of their shards.
+  void update_channel(group_id group, const shard_route* next, const keyspace_routes& routes, bool was_split);
+  /// A group has turned a request away. If it is a parent, it is sealed.
+  void note_seal(std::string_view keyspace, group_id group);
+  /// Routes the requests anew that wait for a lookup because a group has turned them away.
+  void release_turned_away(std::string_view keyspace);
+  [[nodiscard]] channel& channel_of(const keyspace_routes& routes, const shard_route& route, time_point now);
   void touch(channel& c);
   void flush(channel& c, time_point now);
   void retire(group_id group, const failure& why);
+  void retire_all(const keyspace_routes& routes, const failure& why);
+  [[nodiscard]] static failure why_replaced(std::string_view keyspace);
 
   routing_context context_;
   std::map<std::string, keyspace_routes, std::less<>> keyspaces_;

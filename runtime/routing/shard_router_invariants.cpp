@@ -15,7 +15,8 @@ void shard_router::verify() const {
     c.writes.verify();
     c.streams.verify();
     const auto* routes = find(c.keyspace);
-    ENSURE(routes != nullptr && std::ranges::count(routes->shards, c.holders.route()) == 1,
+    ENSURE(routes != nullptr && (routes->find_parent(group) != nullptr ||
+                                 std::ranges::count(routes->shards, c.holders.route()) == 1),
            name + " has a channel that its keyspace's routes do not list");
     ENSURE(c.writes.size() + c.reads.size() + c.streams.size() == 0 || c.touched ||
                schedule_.contains({c.scheduled, group}),
@@ -39,7 +40,7 @@ void shard_router::verify() const {
     count_waiting(held.later);
   }
   for (const auto& [id, place] : streams_)
-    streams += place.request ? 1 : 0;
+    streams += place.waiting ? 1 : 0;
   ENSURE(scheduled == schedule_.size(), "router: a timeout belongs to no channel");
   ENSURE(writes == context_.writes, "router: it counts " + std::to_string(context_.writes) +
                                         " writes, and has " + std::to_string(writes));

@@ -23,6 +23,18 @@ payload routed_request_too_large() {
                  std::to_string(limits::idempotency_bytes_max) + " including the user name"};
 }
 
+/// Decides on a node's request that names another number of shards than the keyspace has.
+routing_policy::verdict admit_to_parent(const routed_request& r, const keyspace_routes& routes) {
+  const auto& where = r.request.shards;
+  const auto* parent = routes.find_parent(where.shard, where.shards);
+  if (parent != nullptr && parent->route.group != r.ended)
+    return {};
+  auto wrong = other_shard_count(routes.name, where.shards, static_cast<std::uint32_t>(routes.shards.size()));
+  // A courier learns the count from the error. For a cut and its reads, the group is simply gone.
+  const auto is_of_cut = r.request.about_cut || r.request.kind != request_kind::write;
+  return {is_of_cut ? errc::no_such_keyspace : wrong.code, std::move(wrong.message), parent == nullptr};
+}
+
 std::string why_no_lookup(std::string_view keyspace) {
   return "keyspace " + quoted(keyspace) +
          " and its access rules could not be confirmed with a majority of the cluster's voting members; the "
@@ -51,16 +63,24 @@ void shard_router::submit(client_request request, time_point now) {
       line->second.push_back(std::move(r));
       return;
     }
-  route(std::move(r), knowledge::cached, now);
+  // It must not overtake writes that are on their way from a parent to its child.
+  if (context_.rerouted.empty())
+    route(std::move(r), knowledge::cached, now);
+  else
+    context_.rerouted.push_back(std::move(r));
 }
 
 void shard_router::subscribe(feed_subscribe request, time_point now) {
-  if (!streams_.contains(request.id))
-    route_stream(std::move(request), now);
+  if (streams_.contains(request.id))
+    return;
+  routed_stream stream{std::move(request)};
+  stream.add_credits(std::max<std::size_t>(stream.request.credits, 1));
+  route_stream(std::move(stream), now);
 }
 
-void shard_router::route_stream(feed_subscribe request, time_point now) {
-  routed_request r{{}, now + stream_lookup_timeout, true};
+void shard_router::route_stream(routed_stream stream, time_point now) {
+  const auto& request = stream.request;
+  routed_request r{{}, now + stream_lookup_timeout, true, stream.ended};
   r.request.id = request.id;
   r.request.kind = request_kind::read;
   r.request.key = request.key;
@@ -69,7 +89,7 @@ void shard_router::route_stream(feed_subscribe request, time_point now) {
     r.deadline = now + request_timeout_max;
     r.request.wait = true;
   }
-  streams_[r.request.id] = {{}, std::move(request)};
+  streams_[r.request.id] = {{}, std::move(stream)};
   route(std::move(r), knowledge::cached, now);
 }
 
@@ -81,6 +101,12 @@ void shard_router::credit(const feed_credit& credit) {
     used->second.streams.credit(credit);
     touch(used->second);
   }
+  // The stream may be between two groups.
+  if (auto& waiting = found->second.waiting)
+    waiting->add_credits(credit.bytes);
+  for (auto& stream : context_.rerouted_streams)
+    if (stream.request.id == credit.id)
+      stream.add_credits(credit.bytes);
   if (credit.stop)
     streams_.erase(found);
 }
@@ -100,12 +126,12 @@ void shard_router::route(routed_request&& r, knowledge known, time_point now) {
     reject(r, verdict.code, payload{std::move(verdict.why)});
 }
 
-feed_subscribe* shard_router::waiting_stream(token id) {
+routed_stream* shard_router::waiting_stream(token id) {
   const auto found = streams_.find(id);
   if (found == streams_.end())
     return nullptr;
-  auto& request = found->second.request;
-  return request ? &*request : nullptr;
+  auto& waiting = found->second.waiting;
+  return waiting ? &*waiting : nullptr;
 }
 
 routing_policy::verdict shard_router::admit(routed_request& r, const keyspace_routes* routes,
@@ -124,8 +150,10 @@ routing_policy::verdict shard_router::admit(routed_request& r, const keyspace_ro
                 "; it was not executed. If the keyspace was just created anew, send it again",
             true};
   const auto shards = static_cast<std::uint32_t>(routes->shards.size());
-  // A stream of a key may have derived its shard from a count. A node's own requests are checked by their shard.
-  if (!r.request.from_node && (where.part == selector_scope::shard || (r.is_stream && where.shards != 0)))
+  if (r.names_group() && where.shards != shards)
+    return admit_to_parent(r, *routes);
+  // A node's other requests are checked by their shard.
+  if (!r.request.from_node && where.part == selector_scope::shard)
     if (auto wrong = check_shard_count(where.keyspace, where.shards, shards, routes->split_from))
       return {wrong->code, std::move(wrong->message), true};
   if (where.part == selector_scope::key)
@@ -145,17 +173,53 @@ routing_policy::verdict shard_router::admit(routed_request& r, const keyspace_ro
   auto* stream = r.is_stream ? waiting_stream(r.request.id) : nullptr;
   if (stream == nullptr)
     return policy.admit(r.request, *routes, now);
-  stream->shards = where;
-  return policy.admit_stream(*stream, *routes, now);
+  stream->request.shards = where;
+  return policy.admit_stream(stream->request, *routes, now);
+}
+
+const shard_route& shard_router::destination(const routed_request& r, const keyspace_routes& routes,
+                                             std::uint32_t shard) {
+  const auto& where = r.request.shards;
+  if (const auto* named = r.names_group() ? routes.find_parent(where.shard, where.shards) : nullptr)
+    return named->route;
+  if (where.part == selector_scope::shard || (where.part == selector_scope::every && !where.merged))
+    return routes.shards[shard];
+  const auto* left = routes.find_parent(r.ended);
+  for (const auto& parent : routes.parents) {
+    if (!parent.precedes(shard, routes.shards.size()) ||
+        (left != nullptr && left->precedes(shard, routes.shards.size()) && parent.shards <= left->shards))
+      continue;
+    if (!parent.sealed)
+      return parent.route;
+    // A write stays behind the earlier ones that the parent has yet to settle.
+    if (const auto used = channels_.find(parent.route.group);
+        r.request.kind == request_kind::write && used != channels_.end() && used->second.writes.size() > 0) {
+      used->second.writes.end();
+      return parent.route;
+    }
+  }
+  return routes.shards[shard];
+}
+
+void shard_router::dispatch_stream(routed_request& r, const keyspace_routes& routes, time_point now) {
+  auto* waiting = waiting_stream(r.request.id);
+  if (waiting == nullptr)
+    return;
+  if (waiting->told && waiting->keyspace_id != routes.id) {
+    reject(r, errc::compacted, payload{why_replaced(routes.name).message});
+    return;
+  }
+  auto stream = std::move(*waiting);
+  stream.keyspace_id = routes.id;
+  const auto& to = destination(r, routes, r.request.shards.shard);
+  streams_[r.request.id] = {to.group};
+  channel_of(routes, to, now).streams.begin(std::move(stream), now);
 }
 
 void shard_router::dispatch(routed_request&& r, const keyspace_routes& routes, time_point now) {
   auto& request = r.request;
-  const auto shard = request.shards.shard;
-  if (auto* stream = r.is_stream ? waiting_stream(request.id) : nullptr) {
-    auto wanted = std::move(*stream);
-    streams_[request.id] = {routes.shards[shard].group};
-    channel_of(routes, shard).streams.begin(std::move(wanted), now);
+  if (r.is_stream) {
+    dispatch_stream(r, routes, now);
     return;
   }
   const auto by_key = request.shards.part == selector_scope::key;
@@ -168,12 +232,15 @@ void shard_router::dispatch(routed_request&& r, const keyspace_routes& routes, t
   }
   // The request may have to be routed again, but need not keep a second copy of its body for that.
   request.body = body.slice(body.view().substr(body.size() - request.body.size()));
-  if (request.kind == request_kind::write)
-    channel_of(routes, shard).writes.add(std::move(r), std::move(body));
-  else if (request.shards.part == selector_scope::every)
+  if (request.shards.part == selector_scope::every) {
     read_every_shard(std::move(r), routes, body, now);
+    return;
+  }
+  auto& c = channel_of(routes, destination(r, routes, request.shards.shard), now);
+  if (request.kind == request_kind::write)
+    c.writes.add(std::move(r), std::move(body));
   else
-    channel_of(routes, shard).reads.add(std::move(r), std::move(body), now);
+    c.reads.add(std::move(r), std::move(body), now);
 }
 
 void shard_router::read_every_shard(routed_request&& r, const keyspace_routes& routes, const payload& body,
@@ -182,16 +249,21 @@ void shard_router::read_every_shard(routed_request&& r, const keyspace_routes& r
     context_.fail(r, errc::overloaded, why_refused(errc::overloaded, r.request.shards), false);
     return;
   }
+  // The shards of one parent are adjacent.
+  std::vector<std::pair<std::uint32_t, const shard_route*>> groups;
+  for (std::uint32_t shard = 0; shard < routes.shards.size(); ++shard)
+    if (const auto* to = &destination(r, routes, shard); groups.empty() || groups.back().second != to)
+      groups.emplace_back(shard, to);
   auto part = r;
   part.request.body = {};
   part.of = std::make_shared<merged_read>();
-  part.of->responses.resize(routes.shards.size());
-  part.of->missing = routes.shards.size();
+  part.of->responses.resize(groups.size());
+  part.of->missing = groups.size();
   part.of->whole = std::move(r);
-  for (std::uint32_t shard = 0; shard < routes.shards.size() && part.of->whole; ++shard) {
-    part.request.shards.shard = shard;
+  for (; part.part < groups.size() && part.of->whole; ++part.part) {
+    part.request.shards.shard = groups[part.part].first;
     context_.count(part);
-    channel_of(routes, shard).reads.add(routed_request{part}, body, now);
+    channel_of(routes, *groups[part.part].second, now).reads.add(routed_request{part}, body, now);
   }
 }
 
@@ -216,6 +288,24 @@ void shard_router::hold(routed_request&& r) {
   held_due_ = std::min(held_due_, r.deadline);
   auto& held = held_[r.request.shards.keyspace];
   held.later.push_back(std::move(r));
+}
+
+void shard_router::release_turned_away(std::string_view keyspace) {
+  const auto found = held_.find(keyspace);
+  if (found == held_.end())
+    return;
+  std::vector<routed_request> released;
+  for (auto* requests : {&found->second.covered, &found->second.later})
+    for (auto r = requests->begin(); r != requests->end();) {
+      if (r->ended == group_id{} || r->is_stream) {
+        ++r;
+        continue;
+      }
+      released.push_back(std::move(*r));
+      r = requests->erase(r);
+    }
+  context_.rerouted.insert(context_.rerouted.begin(), std::make_move_iterator(released.begin()),
+                           std::make_move_iterator(released.end()));
 }
 
 void shard_router::looked_up(std::string_view keyspace, lookup result, time_point now) {

@@ -2,6 +2,7 @@
 #include "runtime/routing/shard_streams.hpp"
 
 #include "actors/ensure.hpp"
+#include "runtime/shards/shard_count.hpp"
 
 #include <algorithm>
 
@@ -16,19 +17,16 @@ constexpr duration stream_confirm_min = std::chrono::milliseconds{250};
 constexpr duration stream_retry_pause = std::chrono::milliseconds{10};
 constexpr duration stream_stalled_after = std::chrono::seconds{5};
 constexpr std::size_t early_parts_max = 1'024;
-constexpr std::size_t stream_credits_max = std::size_t{1} << 40;
 
-std::int64_t signed_credits(std::size_t bytes) {
-  return static_cast<std::int64_t>(std::min(bytes, stream_credits_max));
+std::int64_t signed_cost(const feed_row& row) {
+  return static_cast<std::int64_t>(credit_cost(row));
 }
 
 }  // namespace
 
-void shard_streams::begin(feed_subscribe request, time_point now) {
-  const auto id = request.id;
-  auto& s = streams_[id];
-  s.credits = std::max<std::int64_t>(signed_credits(request.credits), 1);
-  s.request = std::move(request);
+void shard_streams::begin(routed_stream routed, time_point now) {
+  auto& s = streams_[routed.request.id];
+  static_cast<routed_stream&>(s) = std::move(routed);
   s.unserved_since = now;
   subscribe(s, now);
 }
@@ -103,7 +101,7 @@ void shard_streams::credit(const feed_credit& credit) {
     end(s, errc::ok, {});
     return;
   }
-  s.credits = std::min(s.credits + signed_credits(credit.bytes), signed_credits(stream_credits_max));
+  s.add_credits(credit.bytes);
   send(s, stream_call::step::credit);
 }
 
@@ -141,6 +139,10 @@ void shard_streams::on(node_id from, const stream_part& part, time_point now) {
 }
 
 bool shard_streams::take(stream& s, feed_part part, time_point now) {
+  if (part.code == errc::moved && part.why.view() == shard_was_split) {
+    reroute(s, holders_.route().group);
+    return false;
+  }
   if (may_query_elsewhere(part.code)) {
     if (part.code != errc::moved)
       s.refusal = part.why;
@@ -161,7 +163,7 @@ bool shard_streams::take(stream& s, feed_part part, time_point now) {
   s.stall_reported = false;
   s.refusal = {};
   for (const auto& row : part.rows)
-    s.at->received += signed_credits(credit_cost(row));
+    s.at->received += signed_cost(row);
   const auto repeated =
       std::erase_if(part.rows, [&](const feed_row& row) { return s.last && row.key <= *s.last; });
   deliver(s, std::move(part));
@@ -180,7 +182,7 @@ void shard_streams::deliver(stream& s, feed_part part) {
     s.request.resumed = false;
   }
   for (const auto& row : part.rows)
-    s.credits -= signed_credits(credit_cost(row));
+    s.credits -= signed_cost(row);
   if (!part.rows.empty())
     s.last = part.rows.back().key;
   s.told = true;
@@ -203,17 +205,25 @@ void shard_streams::end_if(const std::function<status(const feed_subscribe&)>& j
   }
 }
 
+void shard_streams::reroute(stream& s, group_id ended) {
+  const auto id = s.request.id;
+  unsubscribe(s);
+  s.ended = ended;
+  context_.rerouted_streams.push_back(std::move(static_cast<routed_stream&>(s)));
+  streams_.erase(id);
+}
+
+void shard_streams::hand_over() {
+  while (!streams_.empty())
+    reroute(streams_.begin()->second, holders_.route().group);
+}
+
 void shard_streams::retire(const failure& why) {
-  while (!streams_.empty()) {
-    auto& s = streams_.begin()->second;
-    if (s.told) {
+  while (!streams_.empty())
+    if (auto& s = streams_.begin()->second; s.told)
       end(s, why.code, payload{why.message});
-      continue;
-    }
-    unsubscribe(s);
-    context_.rerouted_streams.push_back(std::move(s.request));
-    streams_.erase(streams_.begin());
-  }
+    else
+      reroute(s, {});
 }
 
 void shard_streams::check(stream& s, time_point now) {

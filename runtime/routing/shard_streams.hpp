@@ -18,12 +18,14 @@ class shard_streams {
 public:
   shard_streams(routing_context& context, shard_holders& holders) : context_(context), holders_(holders) {}
 
-  void begin(feed_subscribe request, time_point now);
+  void begin(routed_stream routed, time_point now);
   void credit(const feed_credit& credit);
   void on(node_id from, const stream_part& part, time_point now);
   void lost(node_id node, time_point now);
   /// Ends the streams for which `judge` returns a failure.
   void end_if(const std::function<status(const feed_subscribe&)>& judge);
+  /// The group is a parent that is sealed or gone. Its streams are routed anew, and continue behind their last rows.
+  void hand_over();
   /// The group is gone. Streams that have not delivered anything are routed anew, and the others end with
   /// `why`.
   void retire(const failure& why);
@@ -45,12 +47,7 @@ private:
     time_point renewed{};
     std::map<std::uint64_t, feed_part> early = {};  ///< parts that have overtaken others
   };
-  struct stream {
-    feed_subscribe request;
-    std::int64_t credits = 0;              ///< of the owner; below 0 after a large row
-    std::optional<std::string> last = {};  ///< the key of the last row delivered
-    bool told = false;                     ///< the owner has had a part
-    std::uint64_t first_told = 0;          ///< the start of the window in that part
+  struct stream : routed_stream {
     std::optional<subscription> at = {};
     node_id left{};  ///< the node of the previous subscription
     std::uint32_t failures = 0;
@@ -72,6 +69,8 @@ private:
   void unsubscribe(stream& s);
   void leave(stream& s, time_point now);
   void end(stream& s, errc code, payload why);
+  /// Erases the stream, and has it routed anew.
+  void reroute(stream& s, group_id ended);
   void wake(time_point at) { due_ = std::min(due_, at); }
 
   routing_context& context_;

@@ -48,6 +48,22 @@ void shard_writes::add(routed_request&& request, payload body) {
   auto& e = queue_.emplace_back();
   e.routed = std::move(request);
   e.what.body = std::move(body);
+  e.rank = ++added_;
+}
+
+void shard_writes::requeue(entry& e) {
+  auto& again = *queue_.emplace(std::ranges::upper_bound(queue_, e.rank, {}, &entry::rank));
+  again.routed = std::move(e.routed);
+  again.what.body = e.what.body;
+  again.rank = e.rank;
+}
+
+void shard_writes::turn_away(entry& e) {
+  ended_ = true;
+  if (e.routed.names_group())
+    context_.reroute(std::move(e.routed), holders_.route().group);
+  else
+    requeue(e);
 }
 
 bool shard_writes::trusts(node_id node) const {
@@ -84,7 +100,17 @@ void shard_writes::flush(time_point now) {
     window_.close();
     expired_ = false;
   }
-  if (!queue_.empty())
+  if (ended_ && window_.empty()) {
+    ended_ = false;
+    // A sealed parent still takes the commands of a cut.
+    drop_queued_if(queue_, [&](entry& e) {
+      if (e.routed.names_group())
+        return false;
+      context_.reroute(std::move(e.routed), holders_.route().group);
+      return true;
+    });
+  }
+  if (!queue_.empty() && !ended_)
     send_queued(now);
 }
 
@@ -150,6 +176,11 @@ void shard_writes::resend(time_point now) {
   window_.each([&](entry& e) {
     if (!e.attempts.waiting())
       return;
+    if (ended_ && e.copies == 0 && !e.routed.names_group()) {
+      requeue(e);
+      window_.complete(e.what.id.number);
+      return;
+    }
     if (e.attempts.not_before() > now) {
       resend_from(e.attempts.not_before());
       return;
@@ -246,7 +277,7 @@ void shard_writes::on_outcome(node_id from, const outcome& result, time_point no
     on_expired(*e, from);
   } else if (result.code == errc::no_such_keyspace) {
     // An ended shard answers from its sessions first, so no copy was executed before the end either.
-    context_.reroute(std::move(e->routed), holders_.route().group);
+    turn_away(*e);
   } else {
     context_.finish(
         e->routed,
@@ -262,9 +293,7 @@ void shard_writes::on_expired(entry& e, node_id from) {
     context_.fail(e.routed, errc::unknown_outcome, write_in_doubt());
     return;
   }
-  auto& again = queue_.emplace_front();
-  again.routed = std::move(e.routed);
-  again.what.body = e.what.body;
+  requeue(e);
 }
 
 void shard_writes::on_refusal(node_id from, const outcome& refusal, time_point now) {
@@ -293,7 +322,7 @@ void shard_writes::on_refusal(node_id from, const outcome& refusal, time_point n
   if (awaited) {
     give_up(*e, e->refusal, e->why);
   } else if (code == errc::no_such_keyspace && e->copies == 0) {
-    context_.reroute(std::move(e->routed), holders_.route().group);
+    turn_away(*e);
   } else if (!may_submit_elsewhere(code) || (code == errc::overloaded && e->copies == 0 && !may_wait)) {
     give_up(*e, code, refusal.body);
   } else {
@@ -329,7 +358,7 @@ void shard_writes::retire() {
   const auto group = holders_.route().group;
   window_.each([&](entry& e) {
     if (e.copies == 0)
-      context_.reroute(std::move(e.routed), group);
+      requeue(e);
     else
       context_.fail(e.routed, errc::unknown_outcome, write_in_doubt());
     window_.complete(e.what.id.number);

@@ -27,6 +27,9 @@ public:
   void lost(node_id node);
   /// The choice of holders may have changed.
   void retry_waiting() { resend_at_ = resend_at_ == distant_future ? resend_at_ : distant_past; }
+  /// The group executes no new commands. Those that were sent are settled here, because only its sessions know
+  /// whether they were executed. The others wait for that, and are then routed anew in their original order.
+  void end() { ended_ = true; }
   /// The group is gone: what cannot have been executed is routed anew.
   void retire();
   /// Handles deadlines and timeouts.
@@ -50,6 +53,7 @@ private:
     bool classified = false;         ///< the request's `frees_space` is final
     errc refusal = errc::no_quorum;  ///< the last one
     payload why = {};
+    std::uint64_t rank = 0;  ///< in the order of `add`
   };
   /// The holders for the two kinds of write.
   struct choices {
@@ -71,6 +75,10 @@ private:
   void on_opening(node_id from, const outcome& result, bool refused, time_point now);
   /// The shard has said that it will never execute the command under its ID, unless it did so earlier.
   void on_expired(entry& e, node_id from);
+  /// Puts the write back in the queue. \pre no copy of it can ever be executed
+  void requeue(entry& e);
+  /// The group has ended without executing the write.
+  void turn_away(entry& e);
   /// Replies with `code` if no copy can be executed, and else with unknown_outcome.
   void give_up(entry& e, errc code, const payload& why);
   void wake(time_point at) { due_ = std::min(due_, at); }
@@ -78,9 +86,11 @@ private:
 
   routing_context& context_;
   shard_holders& holders_;
-  std::deque<entry> queue_;  ///< without an ID, so never sent
+  std::deque<entry> queue_;  ///< without an ID, so never sent; by rank
   session_window<entry> window_;
   bool expired_ = false;  ///< the session takes no new commands, and is replaced once the window is empty
+  bool ended_ = false;    ///< see `end`; until the window is empty
+  std::uint64_t added_ = 0;
   std::optional<std::uint64_t> nonce_;  ///< of the session being opened
   call_attempts opening_;
   time_point due_ = distant_future;

@@ -2,6 +2,8 @@
 #include "runtime/routing/shared_streams.hpp"
 
 #include "actors/ensure.hpp"
+#include "runtime/shards/shard_count.hpp"
+#include "runtime/shards/shard_scope.hpp"
 
 #include <algorithm>
 
@@ -23,6 +25,12 @@ std::uint64_t position_of_row_key(const std::string& key) {
 void shared_streams::open(feed_subscribe request) {
   const auto id = request.id;
   ENSURE(request.only_key.outline != nullptr && !streams_.contains(id), "shared streams: an invalid request");
+  join(streams_.emplace(id, stream{std::move(request)}).first->second);
+}
+
+void shared_streams::join(stream& s) {
+  const auto& request = s.request;
+  const auto id = request.id;
   const group_name name{request.shards.keyspace, request.shards.machine, request.shards.shard,
                         request.shards.shards, request.service};
   auto& g = groups_.try_emplace(name, group{name}).first->second;
@@ -30,7 +38,7 @@ void shared_streams::open(feed_subscribe request) {
   g.by_key[request.only_key.key].insert(id);
   if (!setup_.may_read)
     g.newcomers.insert(id);
-  auto& s = streams_.emplace(id, stream{std::move(request), &g}).first->second;
+  s.in = &g;
   if (g.last)
     s.must_reach = g.last->key;
   place(s);
@@ -93,17 +101,22 @@ void shared_streams::unsubscribe(std::optional<token>& id) {
 }
 
 void shared_streams::erase(stream& s) {
+  const auto id = s.request.id;
+  unsubscribe(s.own);
+  leave(s);
+  streams_.erase(id);
+}
+
+void shared_streams::leave(stream& s) {
   auto& g = *s.in;
   const auto id = s.request.id;
   unpark(s);
-  unsubscribe(s.own);
   const auto same_key = g.by_key.find(s.request.only_key.key);
   same_key->second.erase(id);
   if (same_key->second.empty())
     g.by_key.erase(same_key);
   g.members.erase(id);
   g.newcomers.erase(id);
-  streams_.erase(id);
   if (g.members.empty()) {
     unsubscribe(g.shared);
     groups_.erase(groups_.find(g.name));
@@ -258,9 +271,15 @@ void shared_streams::end_shared(group& g, const feed_part& error) {
   g.continued.clear();
   // In a node, the refusal concerns only the user in whose name the subscription was made.
   const auto ends_all = !setup_.may_read || error.code != errc::forbidden;
+  const auto shards = shard_count_in(error.code, error.why.view());
   for (const auto id : members) {
     auto& s = streams_.at(id);
-    if (s.own || !ends_all) {
+    if (auto& where = s.request.shards; shards != 0 && where.part == shard_selector::scope::key) {
+      leave(s);
+      where.shard = shard_of(s.request.key, shards);
+      where.shards = shards;
+      join(s);
+    } else if (s.own || !ends_all) {
       place(s);
     } else {
       effects_.parts.push_back({id, {}, error.code, error.why});

@@ -18,7 +18,8 @@ namespace quorate {
 /// connections. A stream begins with a subscription of its own, so the source checks its start and its permission.
 /// Once it has caught up, it is *parked*: that subscription ends, and the group's shared one supplies only the rows with its
 /// key, so it costs nothing per row. It subscribes again if it falls behind, if the shared rows have a gap, or if it may
-/// have lost its permission. Owners therefore see gaps and refusals as they would without this class.
+/// have lost its permission. Owners therefore see gaps and refusals as they would without this class. After a split, streams
+/// that are routed by their keys form new groups.
 ///
 /// Invariants: an owner gets rows in order and each once, and still has to filter them. Rows are left out only before one with
 /// `follows_skipped`, and only if they lack the key and have no gap. A parked stream has credits.
@@ -103,6 +104,10 @@ private:
   void place(stream& s);
   void unpark(stream& s);
   void unsubscribe(std::optional<token>& id);
+  /// Adds the stream to the group that its request names.
+  void join(stream& s);
+  /// Removes the stream from its group, and the group if it is empty then.
+  void leave(stream& s);
   void erase(stream& s);
   void give(stream& s, const feed_row& row);
   /// Gives a parked stream the last shared row, if it is behind.

@@ -12,6 +12,9 @@
 
 namespace quorate {
 
+/// The reason with which a sealed parent ends its streams. Their code is `moved`.
+inline constexpr std::string_view shard_was_split = "the shard was split; its children continue the stream";
+
 /// Returns the refusal of a request that has named the count `named` (0: none) instead of `shards`.
 [[nodiscard]] inline failure other_shard_count(std::string_view keyspace, std::uint32_t named,
                                                std::uint32_t shards) {

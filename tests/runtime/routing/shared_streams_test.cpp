@@ -3,6 +3,7 @@
 #include "runtime/routing/shared_streams.hpp"
 
 #include "actors/prng.hpp"
+#include "runtime/shards/shard_count.hpp"
 
 #include <doctest/doctest.h>
 
@@ -273,6 +274,41 @@ TEST_CASE("shared streams: a client's stream relies only on a subscription that 
   w.serve(w.subscriptions.begin()->first, 0, errc::invalid_command);
   for (const auto& [id, one] : w.owners)
     CHECK(one.end == errc::invalid_command);
+}
+
+TEST_CASE("parked streams go on by their keys after a split, and share a subscription in each child") {
+  world w{true};
+  w.publish("busy");
+  for (auto i = 0; i < 32; ++i) {
+    const token id{++w.ids};
+    const auto key = std::to_string(i);
+    w.streams.open({.id = id,
+                    .from = 2,
+                    .credits = 1'000,
+                    .shards = {"k", shard_selector::scope::key, 0, "", 1},
+                    .key = key,
+                    .only_key = {key, outline_of_toy}});
+    w.owners[id] = {key, 2, 1};
+    w.carry_out();
+  }
+  w.publish("3");
+  w.settle();
+  REQUIRE(w.subscriptions.size() == 1);
+
+  const auto wrong = other_shard_count("k", 1, 2);
+  feed_part last{w.subscriptions.begin()->first, {}, wrong.code, payload{wrong.message}};
+  REQUIRE(w.streams.take(last));
+  w.publish("3");
+  w.carry_out();
+  w.settle();
+  w.publish("4");
+  w.settle();
+  CHECK(w.subscriptions.size() == 2);
+  using positions = std::vector<std::uint64_t>;
+  for (const auto& [id, one] : w.owners) {
+    CHECK(one.end == errc::ok);
+    CHECK(one.got == (one.key == "3" ? positions{2, 3} : one.key == "4" ? positions{4} : positions{}));
+  }
 }
 
 }  // namespace quorate::testing::shared_streams_test
