@@ -48,7 +48,12 @@ watched_keyspace place_cursor(const common& c, const std::string& prefix, keyspa
   const auto response = to.ask({"GET", c.scoped("/watch")});
   if (error_code_of(response) != "cross_shard")
     throw refused{response};
-  const auto body = parse_object(response.body);
+  auto body = parse_object(response.body);
+  // The node may not have heard of a split yet. Another count makes it look the keyspace up.
+  if (body.value("shards", UINT32_MAX) < cursor.shards())
+    if (const auto again = to.ask({"GET", c.scoped("/watch?shards=" + std::to_string(cursor.shards()))});
+        error_code_of(again) == "cross_shard")
+      body = parse_object(again.body);
   watched_keyspace keyspace{text_of(body, "keyspace_id"), body.value("shards", 0U)};
   if (keyspace.id.empty() || keyspace.shards == 0)
     throw std::runtime_error{
@@ -58,7 +63,11 @@ watched_keyspace place_cursor(const common& c, const std::string& prefix, keyspa
     std::vector<std::int64_t> revisions;
     for (std::uint32_t shard = 0; shard < keyspace.shards; ++shard) {
       const auto page =
-          ask(to, {"GET", c.scoped("/kv" + keyspace.select(shard, prefix) + "&limit=1&keys_only=true")});
+          to.ask({"GET", c.scoped("/kv" + keyspace.select(shard, prefix) + "&limit=1&keys_only=true")});
+      if (page.status == 412)
+        return place_cursor(c, prefix, cursor);  // the keyspace has just been split
+      if (page.status != 200)
+        throw refused{page};
       revisions.push_back(parse_object(page.body).at("revision").get<std::int64_t>());
     }
     cursor = {id, std::move(revisions)};

@@ -52,7 +52,8 @@ public:
     receive({{}, {}, errc::invalid_command, payload{"this connection has no streams in keyspaces"}});
     return 0;
   }
-  /// Like `follow_shard`, but may leave out the rows of other keys; see feed_row::follows_skipped.
+  /// Like `follow_shard`, but may leave out the rows of other keys; see feed_row::follows_skipped. If `only` has a
+  /// key and `shard` has a count, the stream follows that key through splits.
   virtual std::uint64_t follow_key(const shard_selector& shard, service_id service, std::uint64_t from,
                                    const key_filter& /*only*/, follower receive) {
     return follow_shard(shard, service, from, std::move(receive));

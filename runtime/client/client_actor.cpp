@@ -337,6 +337,7 @@ private:
                     .service = s.begins->service,
                     .only_new = s.begins->only_new,
                     .shards = s.shards,
+                    .key = s.begins->only_key.key,
                     .only_key = s.begins->only_key});
     else if (s.begins || !shared_.credit({s.owner, s.acknowledged.value_or(0), !s.acknowledged}))
       pass_to_source(s, at);
@@ -347,7 +348,8 @@ private:
     auto todo = shared_.take_effects();
     for (const auto& order : todo.orders) {
       if (const auto* begin = std::get_if<feed_subscribe>(&order)) {
-        const client_streams::wish wanted{begin->service, begin->from, begin->only_new, begin->credits > 0};
+        const client_streams::wish wanted{
+            begin->service, begin->from, begin->only_new, begin->credits > 0, {begin->key}};
         pass_to_source({.owner = begin->id, .begins = wanted, .shards = begin->shards}, now());
       } else {
         const auto& credit = std::get<feed_credit>(order);

@@ -117,7 +117,8 @@ void client_keyspaces::submit(token id, backend::request& request, time_point no
 
 void client_keyspaces::follow(token owner, const client_streams::wish& wanted, shard_selector shard,
                               time_point now) {
-  if (shard.part != shard_selector::scope::shard) {
+  const auto follows_key = shard.part == shard_selector::scope::key && shard.shards != 0;
+  if (shard.part != shard_selector::scope::shard && !follows_key) {
     effects_.parts.push_back(
         {owner,
          {},
@@ -127,6 +128,7 @@ void client_keyspaces::follow(token owner, const client_streams::wish& wanted, s
   }
   feed_subscribe request{owner, wanted.from, keyspace_stream_credits, wanted.service, wanted.only_new};
   request.shards = std::move(shard);
+  request.key = wanted.only_key.key;
   if (wanted.paced)
     paced_.insert(owner);
   router_.subscribe(std::move(request), now);
@@ -236,10 +238,13 @@ void client_keyspaces::on(const routes_reply& reply, time_point now) {
     router_.update(reply.routes);
   else
     router_.remove(keyspace);
-  finish_lookup(keyspace, state,
-                {reply.code, reply.why, reply.routes.machine,
-                 static_cast<std::uint32_t>(reply.routes.shards.size()), reply.routes.id},
-                now);
+  // The node may be behind the one that was asked before, and the number of shards must not go back.
+  const auto* known = router_.find(keyspace);
+  const auto& routes = known != nullptr ? *known : reply.routes;
+  finish_lookup(
+      keyspace, state,
+      {reply.code, reply.why, routes.machine, static_cast<std::uint32_t>(routes.shards.size()), routes.id},
+      now);
 }
 
 void client_keyspaces::finish_lookup(const std::string& keyspace, lookup& state,

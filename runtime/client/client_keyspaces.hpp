@@ -56,6 +56,7 @@ public:
   /// Takes all of the request but its callback.
   void submit(token id, backend::request& request, time_point now);
   void describe(const std::string& keyspace, description_callback done, time_point now);
+  /// With the scope `key` and a count of shards, the stream follows `wanted.only_key.key` through splits.
   void follow(token owner, const client_streams::wish& wanted, shard_selector shard, time_point now);
   /// These two do nothing if the stream is not one of these.
   void acknowledge(token owner, std::size_t bytes);

@@ -129,8 +129,11 @@ std::uint64_t client_session::follow_shard(const shard_selector& shard, service_
 
 std::uint64_t client_session::follow_key(const shard_selector& shard, service_id service, std::uint64_t from,
                                          const key_filter& only, follower receive) {
+  auto where = shard;
+  if (only.outline != nullptr && where.shards != 0)
+    where.part = shard_selector::scope::key;
   return follow({.service = service, .from = from, .paced = true, .only_key = only}, std::move(receive),
-                shard);
+                std::move(where));
 }
 
 void client_session::describe(const std::string& keyspace,

@@ -22,7 +22,7 @@ public:
     std::uint64_t from = 0;
     bool only_new = false;     ///< from the row on that is written next, whatever `from` says
     bool paced = false;        ///< the stream pauses while its owner is behind with `acknowledge`
-    key_filter only_key = {};  ///< for shared_streams; this class ignores it
+    key_filter only_key = {};  ///< for shared_streams and client_keyspaces; this class ignores it
   };
   /// What a node is to be told: see client_follow.
   struct order {

@@ -61,8 +61,8 @@ public:
                                    client::consistency wanted = client::consistency::linearizable) const;
 
   /// Follows the event rows of the selected `shard`; without one, the stream ends with cross_shard. It
-  /// survives moves, and ends with `compacted` if the shard is restored. A machine without services has the
-  /// service 0.
+  /// survives moves, and ends with `compacted` if the shard is restored, and with precondition_failed if it is split. A machine
+  /// without services has the service 0.
   std::uint64_t follow(service_id service, std::optional<std::uint64_t> from, client::follower told) const;
   void unfollow(std::uint64_t stream) const { client_->unfollow(stream); }
 

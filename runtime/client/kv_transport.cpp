@@ -67,7 +67,10 @@ void continue_scan(const keyspace_client& place, const keyspace_description& key
     else
       done({errc::corrupt, payload{"a shard's response cannot be parsed"}});
   };
-  place.every_shard().query({}, kv_request_for(keyspace, scan->query()), merge);
+  auto every = place.every_shard().part();
+  every.merged = true;
+  keyspace_client{place.connection(), std::move(every)}.query({}, kv_request_for(keyspace, scan->query()),
+                                                              merge);
 }
 
 void read_merged(const keyspace_client& place, const keyspace_description& keyspace,
@@ -133,8 +136,7 @@ void kv_transport::query(const kvs::msg::Query& query, client::callback done) co
 
 std::uint64_t kv_transport::follow(const kvs::msg::Range& range, std::uint64_t from,
                                    client::follower told) const {
-  const auto only =
-      range.range_end().empty() ? key_filter{range.key(), kvs::outline_of_changes} : key_filter{};
+  auto only = range.range_end().empty() ? key_filter{range.key(), kvs::outline_of_changes} : key_filter{};
   if (!in_keyspace())
     return place_.follow_key(key_value_service, from, only, std::move(told));
   const auto keyspace = place_.describe();
@@ -142,12 +144,15 @@ std::uint64_t kv_transport::follow(const kvs::msg::Range& range, std::uint64_t f
     told({{}, {}, refusal->code, refusal->body});
     return 0;
   }
-  const auto shard =
-      place_.part().part == shard_selector::scope::shard
-          ? place_
-          : place_.shard(shard_of(routing_key_in(query_of_range(range)), keyspace.shards), keyspace.shards);
-  return shard.for_machine(keyspace.machine)
-      .follow_key(keyspace.events_of(key_value_service), from, only, std::move(told));
+  auto where = place_.for_machine(keyspace.machine).part();
+  if (where.part != shard_selector::scope::shard) {
+    if (only.outline == nullptr)
+      only.key = routing_key_in(query_of_range(range));
+    where = {where.keyspace, shard_selector::scope::key, shard_of(only.key, keyspace.shards),
+             keyspace.machine, keyspace.shards};
+  }
+  return keyspace_client{connection(), std::move(where)}.follow_key(keyspace.events_of(key_value_service),
+                                                                    from, only, std::move(told));
 }
 
 keyspace_client kv_transport::in_shard(const keyspace_description& keyspace, std::uint32_t shard) const {

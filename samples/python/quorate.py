@@ -77,7 +77,7 @@ _LEASE_MARGIN = 0.2  # The fraction of the TTL that a holder has left to stop it
 # Stream errors that another node would repeat, with their HTTP status.
 _FINAL_STREAM_ERRORS = {"invalid_command": 400, "unauthenticated": 401, "forbidden": 403, "compacted": 410,
                         "future_revision": 416, "bad_parameter": 400, "cross_shard": 400,
-                        "no_such_keyspace": 404}
+                        "no_such_keyspace": 404, "precondition_failed": 412}
 # The cluster stores these results under the idempotency key, so they also hold for earlier attempts.
 _STORED_ERRORS = {"invalid_command", "no_such_key", "no_such_lease", "lease_exists", "compacted",
                   "precondition_failed", "future_revision", "idempotency_mismatch", "cross_shard"}
@@ -820,6 +820,11 @@ class Keyspace(_Store):
         # This refusal describes the keyspace. `describe` would need the permission `observe`.
         status, _, content = cluster.ask("GET", self._root + "/watch")
         found = _error_in(status, content)
+        if cursor and 0 < found.get("shards", 0) < len(cursor.revisions):
+            # The node may not have heard of a split yet. Another count makes it look the keyspace up.
+            again = cluster.ask("GET", f"{self._root}/watch?shards={len(cursor.revisions)}")
+            if (later := _error_in(again[0], again[2])).get("error") == "cross_shard":
+                found = later
         if found.get("error") != "cross_shard":
             raise Refused(status, found)
         if "keyspace_id" not in found:
@@ -830,7 +835,12 @@ class Keyspace(_Store):
         newest = _Cursor(found["keyspace_id"], [0] * found["shards"])
         for shard in range(found["shards"]):
             path = f"{self._root}/kv?{newest.select(shard, prefix)}&limit=1&keys_only=true"
-            newest.revisions[shard] = cluster._json("GET", path)["revision"]
+            try:
+                newest.revisions[shard] = cluster._json("GET", path)["revision"]
+            except Refused as refused:
+                if refused.shards is None:
+                    raise
+                return self._place_cursor(cluster, prefix, None)  # The keyspace has just been split.
         return newest
 
     def shard_of(self, key: str | bytes) -> int:

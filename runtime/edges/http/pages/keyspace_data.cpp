@@ -173,12 +173,23 @@ page_result route_scan(client_request request, const shards::Keyspace& keyspace,
   const auto rounds = std::make_shared<scan_rounds>(query.range(), keyspace);
   request.body = rounds->query();
   request.shards.part = shard_selector::scope::every;
+  request.shards.merged = true;
   return own_request{std::move(request), std::bind_front(&scan_rounds::answer, rounds),
                      std::bind_front(&scan_rounds::follow_up, rounds)};
 }
 
+/// Sets the shard in which a stream of this key begins. That may be a parent, whose events have IDs with its own number.
+void select_stream_shard(std::string_view key, const found_keyspace& found, shard_selector& part) {
+  part.shard = shard_of(key, part.shards);
+  if (const auto parent = found.view->map->unsealed_parent(*found.entry->shards[part.shard])) {
+    part.shard = parent->shard();
+    part.shards = parent->shards();
+  }
+}
+
 page_result route_stream(stream_wish stream, shard_selector part, const keyspace_row& row,
-                         const shards::Keyspace& keyspace) {
+                         const found_keyspace& found) {
+  const auto& keyspace = found.entry->settings;
   if (part.part == shard_selector::scope::key) {
     const auto key = stream.key ? routing_key(*stream.key) : tag_of_prefix(stream.prefix);
     if (!key)
@@ -186,7 +197,7 @@ page_result route_stream(stream_wish stream, shard_selector part, const keyspace
                                         ? "key=KEY, a prefix with a whole tag such as {alice}/, or "
                                         : "key=KEY, or ");
     stream.routing_key = *key;
-    part.shard = shard_of(*key, keyspace.shards());
+    select_stream_shard(*key, found, part);
   }
   stream.shards = std::move(part);
   return stream;
@@ -240,8 +251,9 @@ own_request answer_per_shard(own_request read, std::optional<std::uint32_t> only
   return read;
 }
 
-page_result route_in_keyspace(const keyspace_row& row, const page_request& asked, const keyspace_entry& entry,
+page_result route_in_keyspace(const keyspace_row& row, const page_request& asked, const found_keyspace& found,
                               const edge_backend& node) {
+  const auto& entry = *found.entry;
   const auto& keyspace = entry.settings;
   std::optional<std::uint32_t> shard;
   auto wrong = refuse_other_identity(asked, keyspace);
@@ -260,19 +272,21 @@ page_result route_in_keyspace(const keyspace_row& row, const page_request& asked
   shard_selector part{keyspace.name(), shard ? shard_selector::scope::shard : shard_selector::scope::key,
                       shard.value_or(0), keyspace.machine(), keyspace.shards()};
   if (auto* stream = std::get_if<stream_wish>(&result))
-    return route_stream(std::move(*stream), std::move(part), row, keyspace);
+    return route_stream(std::move(*stream), std::move(part), row, found);
   auto* own = std::get_if<own_request>(&result);
   auto* request = own != nullptr ? &own->request : std::get_if<client_request>(&result);
   if (request == nullptr)
     return result;
   // A wait follows the key. The shard in the command's result may have been stored before a split.
   if (own != nullptr && own->then && !shard)
-    part.shard = shard_of(request->key, keyspace.shards());
+    select_stream_shard(request->key, found, part);
   request->shards = std::move(part);
   if (own != nullptr && row.choice == shard_choice::every)
     return answer_per_shard(std::move(*own), shard);
-  if (!shard && (row.choice == shard_choice::merged || (is_lease && request->key.empty())))
+  if (!shard && (row.choice == shard_choice::merged || (is_lease && request->key.empty()))) {
     request->shards.part = shard_selector::scope::every;
+    request->shards.merged = true;
+  }
   if (shard || is_lease || row.choice == shard_choice::by_key || row.choice == shard_choice::merged)
     return result;
   if (row.choice == shard_choice::by_range)
@@ -295,7 +309,7 @@ page_result handle_in_keyspace(const keyspace_row& row, const page_request& aske
   const auto* known = std::get_if<found_keyspace>(&found);
   if (known == nullptr)
     return std::get<page_result>(std::move(found));
-  auto result = route_in_keyspace(row, asked, *known->entry, node);
+  auto result = route_in_keyspace(row, asked, *known, node);
   // Only from this level on does every node accept the ID as a parameter.
   if (auto* read = std::get_if<client_request>(&result);
       read != nullptr && row.plain == get_log && known->view->record->level() >= keyspace_identity_level)
