@@ -17,7 +17,7 @@ public:
     const std::lock_guard lock{mutex_};
     auto& found = stores_[group_id{row.group()}];
     if (!found) {
-      found = std::make_shared<memory_store>();
+      found = std::make_shared<clonable_store>();
       found->flush_at_once(true);
     }
     return std::shared_ptr<store>{found};
@@ -41,6 +41,26 @@ public:
   }
 
 private:
+  /// Lets `clone` take a view on its own thread while the parent's replica writes.
+  class clonable_store final : public memory_store {
+  public:
+    [[nodiscard]] status write(const store_batch& changes, log_index index) override {
+      const std::lock_guard lock{changing_};
+      return memory_store::write(changes, index);
+    }
+    [[nodiscard]] status take_other(log_index index) override {
+      const std::lock_guard lock{changing_};
+      return memory_store::take_other(index);
+    }
+    [[nodiscard]] std::shared_ptr<const store_view> view() const override {
+      const std::lock_guard lock{changing_};
+      return memory_store::view();
+    }
+
+  private:
+    mutable std::mutex changing_;
+  };
+
   mutable std::mutex mutex_;
   std::map<group_id, std::shared_ptr<memory_store>> stores_;
 };

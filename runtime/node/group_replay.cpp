@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/node/group_replay.hpp"
 
+#include "actors/fatal_storage_error.hpp"
 #include "actors/role_host.hpp"
 #include "runtime/replica/replica.hpp"
+#include "runtime/state/store_keys.hpp"
 
 namespace quorate {
 
@@ -29,9 +31,24 @@ public:
   replica_stats figures;
 };
 
+/// A child's row only predicts its first record. The real one comes from the parent's seal, and is part of the state.
+shard_row with_stored_first_epoch(const shard_row& row, const store_view* state) {
+  if (row->parent() == 0 || row->upload() != 0 || state == nullptr)
+    return row;
+  const auto stored = state->get(store_keys::first_epoch);
+  if (!stored)
+    return row;
+  auto corrected = std::make_shared<shards::Shard>(*row);
+  if (!corrected->mutable_first()->ParseFromString(*stored))
+    fatal_storage_error("the first epoch record of group " + std::to_string(row->group()) +
+                        " cannot be read");
+  return corrected;
+}
+
 }  // namespace
 
 group_setup shard_group_setup(group_setup::shard_parts shard) {
+  shard.row = with_stored_first_epoch(shard.row, shard.state);
   const auto& first = shard.row->first();
   group_setup setup{group_id{shard.row->group()}, epoch_id{first.number()}, members_of(first),
                     options_of(first)};

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "actors/state_machine.hpp"
-#include "runtime/shards/shards.pb.h"
+#include "runtime/shards/shard_stores.hpp"
 
 #include <variant>
 
@@ -22,12 +22,6 @@ struct shard_descendant {
                                                               const store_view& ancestor,
                                                               std::uint32_t earlier_shards,
                                                               const shard_descendant& descendant);
-
-/// What turns a copy of a sealed parent's store into its child's.
-struct child_state {
-  store_batch changes;
-  log_index next;  ///< at which the child's log begins
-};
 
 /// The resulting store depends only on the state at the seal, however many batches the parent has executed since.
 /// Fails if the parent has not been sealed in favour of this child, or if the machine throws.

@@ -3,7 +3,10 @@
 
 #include "actors/machine_wrapper.hpp"
 #include "actors/memory/memory_store.hpp"
+#include "runtime/embed/memory_shard_stores.hpp"
 #include "runtime/machines/services.hpp"
+#include "runtime/replica/executor.hpp"
+#include "runtime/replica/state_restore.hpp"
 #include "runtime/shards/pruning_machine.hpp"
 #include "runtime/shards/shard_ancestry.hpp"
 #include "runtime/shards/shard_scope.hpp"
@@ -90,7 +93,97 @@ std::string refusal(const machine_factory& machine, const std::vector<std::strin
   return std::holds_alternative<failure>(result) ? std::get<failure>(result).message : "";
 }
 
+shards::Shard child_row(std::uint32_t group, std::uint32_t shard) {
+  shards::Shard row;
+  row.set_keyspace("k");
+  row.set_group(group);
+  row.set_parent(3);
+  row.set_shard(shard);
+  row.set_shards(2);
+  return row;
+}
+
+wire::Epoch sealed_record() {
+  wire::Epoch record;
+  record.set_number(5);
+  record.set_plan(9);
+  record.set_level(shard_split_level);
+  record.add_members()->set_id(2);
+  record.set_ended(true);
+  record.mutable_split()->set_first_child(10);
+  record.mutable_split()->set_sealed_at(40);
+  return record;
+}
+
+/// A node whose group 3 was sealed at index 40, and has gone on to `next`.
+struct sealed_node {
+  explicit sealed_node(std::uint64_t next) {
+    shards::Shard row;
+    row.set_group(3);
+    parent = std::get<0>(stores.open(row));
+    store_batch rows;
+    rows.put("mna", "");
+    rows.put("ikey", "first outcome");
+    rows.put(std::string{store_keys::epoch}, sealed_record().SerializeAsString());
+    rows.put(std::string{store_keys::applied},
+             encode(applied_point{log_index{next}, epoch_id{5}, cursor{next}, next}));
+    for (const auto prefix : {store_keys::session, store_keys::outcome})
+      rows.put(store_keys::of(prefix, next), "");
+    rows.put(std::string{store_keys::cut}, std::to_string(next));
+    REQUIRE(!parent->write(rows, log_index{next}));
+  }
+  shard_stores::opened clone(const shards::Shard& child) {
+    return stores.clone(
+        child, [&](const store_view& rows) { return state_of_child(make<divisible_set>, rows, child); });
+  }
+  std::map<std::string, std::string> rows_of(const shards::Shard& child) {
+    std::map<std::string, std::string> all;
+    std::get<0>(clone(child))->scan({}, {}, [&](auto key, auto value) {
+      return all.emplace(key, value).second;
+    });
+    return all;
+  }
+
+  memory_shard_stores stores;
+  std::shared_ptr<store> parent;
+};
+
 }  // namespace
+
+TEST_CASE("a child's state is the same at whichever index after the seal it is cloned") {
+  const auto child = child_row(11, 1);
+  const auto rows = sealed_node{40}.rows_of(child);
+  CHECK((rows == sealed_node{47}.rows_of(child)));
+  std::string keys;
+  for (const auto& [key, value] : rows)
+    keys += key + " ";
+  CHECK(keys == "a e f ikey mna mp ");
+  CHECK(decode_applied_point(rows.at("a")).value_or(applied_point{}).next == log_index{40});
+  wire::Epoch first;
+  REQUIRE(first.ParseFromString(rows.at("e")));
+  CHECK(first.number() == first_epoch_of_child);
+  CHECK(first.start() == 40);
+  CHECK(first.plan() == 9);
+  CHECK(first.members_size() == 1);
+  CHECK(!first.ended());
+  CHECK(!first.has_split());
+  wire::Epoch sibling;
+  REQUIRE(sibling.ParseFromString(sealed_node{40}.rows_of(child_row(10, 0)).at("e")));
+  CHECK(sibling.sessions_from() != first.sessions_from());
+}
+
+TEST_CASE("only a state that is sealed for a child is cloned, and only once") {
+  sealed_node node{40};
+  CHECK(std::holds_alternative<failure>(node.clone(child_row(12, 0))));
+  CHECK(std::holds_alternative<failure>(node.clone(child_row(10, 1))));
+  store_batch later;
+  later.put("mnb", "");
+  REQUIRE(!std::get<0>(node.clone(child_row(10, 0)))->write(later, log_index{41}));
+  REQUIRE(!node.parent->write(state_restore::dropping(*node.parent, log_index{40}, sealed_record()),
+                              log_index{40}));
+  CHECK(node.rows_of(child_row(10, 0)).contains("mnb"));
+  CHECK(std::holds_alternative<failure>(node.clone(child_row(11, 1))));
+}
 
 TEST_CASE("a key's shard descends from its shard among fewer") {
   for (const auto earlier : {1U, 3U, 12U, 127U})
