@@ -54,6 +54,9 @@ public:
   /// Makes the finished sink's files the state, atomically and durably. Returns false, and changes nothing, if the store has
   /// been written meanwhile or another state is still in use. A failure of the disk is fatal.
   [[nodiscard]] virtual bool take_files() { return false; }
+
+  /// Compacts the whole store in the background after the next write. Call it on the thread that writes.
+  virtual void compact_after_next_write() {}
 };
 
 }  // namespace quorate

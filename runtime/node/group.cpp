@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/node/group.hpp"
 
+#include "actors/disk_backed.hpp"
 #include "actors/fatal_storage_error.hpp"
+#include "actors/machine_wrapper.hpp"
 #include "actors/role_host.hpp"
 #include "actors/shard_aware.hpp"
 #include "actors/wording.hpp"
@@ -47,6 +49,22 @@ void make_shard_replica(replica_setup& r, const group_setup::shard_parts& shard,
   r.sessions.bytes_max = share(r.sessions.bytes_max, bytes_min);
 }
 
+/// Has the store compacted after the last step of pruning, which would otherwise free little space in an idle or small shard.
+class compacting_machine final : public machine_wrapper {
+public:
+  compacting_machine(std::unique_ptr<state_machine> inner, disk_backed& disk)
+      : machine_wrapper(std::move(inner)), disk_(&disk) {}
+
+  void prune(machine_state& state) const override {
+    machine_wrapper::prune(state);
+    if (!needs_pruning(state))
+      disk_->compact_after_next_write();
+  }
+
+private:
+  disk_backed* disk_;
+};
+
 }  // namespace
 
 group::group(const node_setup& node, group_setup setup, role_runner& runner)
@@ -77,8 +95,11 @@ std::shared_ptr<state_machine> group::make_machine() const {
   auto machine = node_.shards.machines.at(row.machine())();
   if (auto* aware = dynamic_cast<shard_aware*>(machine.get()))
     aware->set_shard(keyspace_of_machine(row), row.shard());
-  if (row.split_from() != 0)
+  if (row.split_from() != 0) {
+    if (auto* disk = disk_backed::of(*setup_.shard->state))
+      machine = std::make_unique<compacting_machine>(std::move(machine), *disk);
     machine = make_pruning_machine(std::move(machine));
+  }
   return make_scoped_machine(std::move(machine), row.shard(), row.shards());
 }
 

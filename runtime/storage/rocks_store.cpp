@@ -387,7 +387,8 @@ status rocks_store::write(const store_batch& changes, log_index index) {
   end_blank();
   const auto stamp = rows_->write(changes);
   // A stall must hit this writer, and not the event loop when it next takes a view.
-  if (const std::lock_guard guard{holding_}; !failed_ && !costs_->may_stall() && held_.add(changes)) {
+  if (const std::lock_guard guard{holding_};
+      !failed_ && !compacts_after_write_ && !costs_->may_stall() && held_.add(changes)) {
     newest_ = held_at_ = index;
     written_stamp_ = stamp;
     return std::nullopt;
@@ -416,6 +417,8 @@ status rocks_store::write(const store_batch& changes, log_index index) {
   for (const auto& op : changes.ops())
     if (reclaimer_ && op.what == store_batch::op::kind::erase_range && op.key < op.value)
       reclaimer_->erased(full_key(generation_, op.key), full_key(generation_, op.value));
+  if (std::exchange(compacts_after_write_, false) && reclaimer_)
+    reclaimer_->compact_soon();
   if (writer_->wants_flush())
     start_flush();
   return std::nullopt;

@@ -106,6 +106,7 @@ public:
   [[nodiscard]] std::shared_ptr<file_source> offer_files() override;
   [[nodiscard]] std::shared_ptr<file_sink> expect_files(std::uint64_t floor) override;
   [[nodiscard]] bool take_files() override;
+  void compact_after_next_write() override { compacts_after_write_ = true; }
   [[nodiscard]] status take_other(log_index index) override;
   /// Erases the other state, and waits until its space is free. \pre nobody uses it any more
   [[nodiscard]] status discard_other();
@@ -187,7 +188,8 @@ private:
   std::uint64_t reserve_ = 0;
   std::filesystem::path journal_;
   std::uint64_t flush_asked_ = 0;  ///< the sequence number that the last flush asked for goes up to
-  status failed_;                  ///< the first one: from then on nothing is written
+  bool compacts_after_write_ = false;
+  status failed_;  ///< the first one: from then on nothing is written
   std::function<void(const failure&)> told_;
   std::function<void()> replaced_;
   // Last, because their threads use the database. Either may be null.

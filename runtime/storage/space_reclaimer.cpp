@@ -58,6 +58,11 @@ void space_reclaimer::erased(std::string from, std::string to) {
     ranges_.emplace_back(std::move(from), std::move(to));
 }
 
+void space_reclaimer::compact_soon() {
+  is_asked_ = true;
+  job_.run_soon();
+}
+
 void space_reclaimer::make_room_for(std::uint64_t bytes) {
   const auto written = written_bytes_.load();
   // Waiting helps only if enough has been written since the last time.
@@ -86,7 +91,7 @@ duration space_reclaimer::run_round(const std::stop_token& stop) {
   lock.lock();
   requests_served_ = request;
   wakeup_.notify_all();
-  const auto idle = !was_written && !census_ && ranges_.empty() && clock::now() < next_reshape_;
+  const auto idle = !was_written && !is_asked_ && !census_ && ranges_.empty() && clock::now() < next_reshape_;
   const auto ticks = idle ? std::min(thread_->jobs(), idle_ticks_max) : 1;
   resting_ = ticks > 1;
   return reclaim_tick * static_cast<duration::rep>(ticks);
@@ -119,6 +124,7 @@ void space_reclaimer::look(const std::stop_token& stop, bool writer_waits) {
           clock::now() + std::clamp<duration>(4 * (clock::now() - began), futile_pause_min, futile_pause_max);
     return;
   }
+  compact_if_asked(stop);
   limit_blob_garbage(stop);
   if (is_full)
     next_reshape_ = clock::now() + futile_pause_max;
@@ -130,6 +136,16 @@ void space_reclaimer::look(const std::stop_token& stop, bool writer_waits) {
     has_erasures_ = true;
     next_census_ = std::max(next_census_, clock::now() + futile_pause_max);
   }
+}
+
+void space_reclaimer::compact_if_asked(const std::stop_token& stop) {
+  const auto began = clock::now();
+  if (began < next_asked_compaction_ || !is_asked_.exchange(false))
+    return;
+  if (compact(stop, nullptr, true) && collect_blob_garbage(stop, 0))
+    return;
+  is_asked_ = true;
+  next_asked_compaction_ = clock::now() + futile_pause_min + 4 * (clock::now() - began);
 }
 
 void space_reclaimer::compact_erased_ranges(const std::stop_token& stop) {

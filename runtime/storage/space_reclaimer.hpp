@@ -38,6 +38,8 @@ public:
   void wrote(const rocksdb::WriteBatch& changes);
   /// Reports that a write has erased the database's keys in [from, to). From any thread.
   void erased(std::string from, std::string to);
+  /// Asks for a flush and a compaction of the whole database, whatever its size and load. From any thread.
+  void compact_soon();
   /// Called by the writing thread before a write. Deletes first add to the history, so they can outrun compaction; if the
   /// write would leave too little space to compact it, this waits for a compaction, for a few seconds at most.
   void make_room_for(std::uint64_t bytes);
@@ -59,6 +61,7 @@ private:
   [[nodiscard]] duration run_round(const std::stop_token& stop);
   void look(const std::stop_token& stop, bool writer_waits);
   void compact_erased_ranges(const std::stop_token& stop);
+  void compact_if_asked(const std::stop_token& stop);
   /// Continues the census. Returns true when it ends with much garbage.
   [[nodiscard]] bool finds_garbage();
   /// Takes one step against garbage in blob files, if there is enough to be worth it under load.
@@ -87,6 +90,7 @@ private:
   // An earlier process may have left garbage.
   std::atomic<bool> changed_ = true;       ///< since the last compaction below the reserve
   std::atomic<bool> has_erasures_ = true;  ///< since the last census began
+  std::atomic<bool> is_asked_ = false;     ///< by `compact_soon`
   std::atomic<bool> is_short_ = false;
   std::atomic<bool> resting_ = false;  ///< in a long pause, which a write ends
 
@@ -105,6 +109,7 @@ private:
   std::uint64_t seen_bytes_ = 0;
   clock::time_point next_full_compaction_;
   clock::time_point next_range_compaction_;
+  clock::time_point next_asked_compaction_;
   clock::time_point next_census_;
   clock::time_point eager_until_;  ///< a while after the disk was last full
   std::optional<census> census_;
