@@ -45,10 +45,77 @@ disk_shard_stores::disk_shard_stores(site where, std::shared_ptr<const journal> 
 }
 
 shard_stores::opened disk_shard_stores::open(const shards::Shard& row) {
-  const group_id group{row.group()};
-  if (auto found = find(group))
+  if (auto found = find(group_id{row.group()}))
     return found;
-  auto result = open_checked(row);
+  return adopt(row, open_checked(row));
+}
+
+shard_stores::opened disk_shard_stores::clone(const shards::Shard& child, const child_edit& edit) {
+  const group_id group{child.group()};
+  const auto path = directory_.path_of(group);
+  std::error_code error;
+  const auto is_new = !find(group) && has_no_database_yet(path, error) &&
+                      state_restore::lowest_usable_index(
+                          *journal_->view(lasting_role(role_kind::replica, group))) == log_index{0};
+  // `open` could create an empty store, which would never be cloned.
+  if (error)
+    return failure{errc::io_failed, path.string() + " cannot be accessed: " + error.message()};
+  if (!is_new)
+    return open(child);
+  if (auto failed = copy_parent(child, edit))
+    return std::move(*failed);
+  // The folder exists by now, so the higher limit applies: the parent's files are released only after its children have run.
+  if (auto failed = admit(group))
+    return std::move(*failed);
+  // Requests are waiting, and the store was open a moment ago, so it is not checked.
+  return adopt(child, rocks_store::open(path, database::must_exist, options_.sizes, options_.on_damage));
+}
+
+status disk_shard_stores::copy_parent(const shards::Shard& child, const child_edit& edit) const {
+  // For the manifests, the options and the table with the edit.
+  constexpr std::uint64_t clone_bytes_max = 4u << 20;
+  auto found = find_parent(child);
+  if (auto* failed = std::get_if<failure>(&found))
+    return std::move(*failed);
+  auto& parent = dynamic_cast<rocks_store&>(*std::get<std::shared_ptr<store>>(found));
+  // The copy begins with a flush of the parent, and a failed flush ends the node.
+  if (const auto needed = parent.figures().memtable_bytes + clone_bytes_max; parent.space().free < needed)
+    return failure{errc::disk_full, site_.path.string() + " has less than " + std::to_string(needed) +
+                                        " bytes free; make room on its disk"};
+  const group_id from{child.parent()};
+  const group_id to{child.group()};
+  const auto folder = directory_.clone_path(from, to);
+  std::error_code ignored;
+  std::filesystem::remove_all(folder, ignored);
+  auto failed = parent.keep_copy(shard_directory::clone_name(to));
+  if (!failed)
+    failed = edit_copy(folder, edit);
+  if (!failed)
+    failed = directory_.finish_clone(from, to);
+  std::filesystem::remove_all(folder, ignored);
+  return failed;
+}
+
+status disk_shard_stores::edit_copy(const std::filesystem::path& folder, const child_edit& edit) const {
+  auto sizes = options_.sizes;
+  sizes.reserve = 0;        // no compactions of its own, which closing would wait for
+  sizes.keeps_staged = {};  // drops a snapshot that the parent was receiving
+  auto result = rocks_store::open(folder, database::must_exist, sizes, options_.on_damage);
+  if (auto* failed = std::get_if<failure>(&result))
+    return std::move(*failed);
+  auto& copy = *std::get<std::unique_ptr<rocks_store>>(result);
+  // The edit reads the copy, because the parent's state may be replaced or dropped at any moment.
+  auto edited = edit(copy);
+  if (auto* failed = std::get_if<failure>(&edited))
+    return std::move(*failed);
+  const auto& [changes, next] = std::get<child_state>(edited);
+  if (auto failed = copy.write(changes, next))
+    return failed;
+  return copy.flush_and_wait();
+}
+
+shard_stores::opened disk_shard_stores::adopt(const shards::Shard& row, rocks_store::opened result) {
+  const group_id group{row.group()};
   if (auto* failed = std::get_if<failure>(&result))
     return std::move(*failed);
   const std::shared_ptr<rocks_store> state = std::get<std::unique_ptr<rocks_store>>(std::move(result));
@@ -66,6 +133,10 @@ shard_stores::opened disk_shard_stores::open(const shards::Shard& row) {
     state->when_replaced(hooks_.restored);
   const std::lock_guard lock{mutex_};
   stores_.emplace(group, state);
+  if (row.parent() != 0)
+    linked_.insert({group, group_id{row.parent()}});
+  if (is_parent(row))
+    linked_.insert(group);
   disk_bytes_expire_ = {};
   return std::shared_ptr<store>{state};
 }
@@ -145,9 +216,13 @@ void disk_shard_stores::measure_when_due() const {
   disk_bytes_expire_ = now + kept_per_store * std::ssize(stores_);
   disk_bytes_ = 0;
   store_bytes_.clear();
+  const auto linked = std::exchange(linked_, {});
   for (const auto& [group, state] : stores_) {
     const auto bytes = state->disk_bytes();
-    disk_bytes_ += bytes;
+    const auto shared = linked.contains(group) ? directory_.bytes_shared(group) : 0;
+    if (shared > 0)
+      linked_.insert(group);
+    disk_bytes_ += bytes - std::min(bytes, shared);
     store_bytes_.emplace_hint(store_bytes_.end(), group, bytes + state->figures().memtable_bytes);
   }
 }

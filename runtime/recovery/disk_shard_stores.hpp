@@ -8,6 +8,7 @@
 
 #include <map>
 #include <mutex>
+#include <set>
 
 namespace quorate {
 
@@ -37,8 +38,11 @@ public:
   [[nodiscard]] opened open(const shards::Shard& row) override;
   [[nodiscard]] std::shared_ptr<store> find(group_id group) const override;
   [[nodiscard]] status erase(group_id group, bool set_aside) override;
+  /// Links the parent's table and blob files instead of copying them. A child that has a database, or whose journal needs a
+  /// state, is only opened.
+  [[nodiscard]] opened clone(const shards::Shard& child, const child_edit& edit) override;
 
-  /// Of all open stores. With many stores, the figure may be a few seconds old.
+  /// Of all open stores, with files that a split has linked counted once. With many stores, the figure may be a few seconds old.
   [[nodiscard]] std::uint64_t disk_bytes() const;
   /// The size of each open store, with the writes that it has not flushed yet. As old as `disk_bytes`.
   [[nodiscard]] std::map<group_id, std::uint64_t> store_bytes() const;
@@ -48,6 +52,11 @@ public:
 
 private:
   [[nodiscard]] rocks_store::opened open_checked(const shards::Shard& row) const;
+  /// Takes the result of opening the row's database into use.
+  [[nodiscard]] opened adopt(const shards::Shard& row, rocks_store::opened result);
+  /// Creates the child's folder. Leaves nothing behind if it fails.
+  [[nodiscard]] status copy_parent(const shards::Shard& child, const child_edit& edit) const;
+  [[nodiscard]] status edit_copy(const std::filesystem::path& folder, const child_edit& edit) const;
   /// Creates the group's folder, unless the file descriptors do not suffice for its store.
   [[nodiscard]] status admit(group_id group) const;
   /// \pre the mutex is held
@@ -65,6 +74,7 @@ private:
   mutable std::mutex admitting_;  ///< from counting the folders to creating one
   mutable std::mutex mutex_;      ///< guards the rest
   mutable std::map<group_id, std::uint64_t> store_bytes_;
+  mutable std::set<group_id> linked_;  ///< the stores that may share files with another
   mutable std::uint64_t disk_bytes_ = 0;
   mutable std::chrono::steady_clock::time_point disk_bytes_expire_;
   std::map<group_id, std::shared_ptr<rocks_store>> stores_;

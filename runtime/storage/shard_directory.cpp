@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/storage/shard_directory.hpp"
 
+#include "runtime/storage/file_list.hpp"
+
+#include <sys/stat.h>
+
 #include <cerrno>
 #include <vector>
 
@@ -9,6 +13,7 @@ namespace quorate {
 namespace {
 
 constexpr const char* erased_extension = ".erased";
+constexpr const char* clone_mark = ".clone";
 constexpr const char* set_aside_mark = ".set-aside-";
 
 template <class Predicate>
@@ -62,6 +67,29 @@ status shard_directory::set_aside(group_id group) const {
       return rename_folder(group, to);
 }
 
+std::string shard_directory::clone_name(group_id child) {
+  return std::to_string(child.value) + clone_mark;
+}
+
+status shard_directory::finish_clone(group_id parent, group_id child) const {
+  std::error_code ignored;
+  std::filesystem::remove_all(path_of(child), ignored);
+  const auto from = clone_path(parent, child);
+  if (files_.calls().rename(from, path_of(child)) != 0)
+    return durable_files::cannot(from, "renamed");
+  return files_.sync_directory(path_);
+}
+
+std::uint64_t shard_directory::bytes_shared(group_id group) const {
+  std::uint64_t shared = 0;
+  for (const auto& path : entries_named(path_of(group), is_data_file))
+    if (struct stat file{}; ::stat(path.c_str(), &file) == 0 && file.st_nlink > 1) {
+      const auto bytes = static_cast<std::uint64_t>(file.st_size);
+      shared += bytes - bytes / file.st_nlink;
+    }
+  return shared;
+}
+
 std::vector<std::filesystem::path> shard_directory::stores() const {
   return entries_named(path_, [](const std::string& name) {
     return name.find_first_not_of("0123456789") == std::string::npos;
@@ -80,13 +108,13 @@ std::size_t shard_directory::count_set_aside() const {
 }
 
 void shard_directory::remove_leftovers() const {
-  std::vector<std::filesystem::path> leftovers;
-  std::error_code error;
-  for (std::filesystem::directory_iterator it{path_, error}, end; !error && it != end; it.increment(error))
-    if (it->path().extension() == erased_extension)
-      leftovers.push_back(it->path());
-  for (const auto& folder : leftovers)
-    std::filesystem::remove_all(folder, error);
+  // RocksDB appends ".tmp" to the name of an unfinished checkpoint.
+  const auto is_leftover = [](const std::string& name) {
+    return name.ends_with(erased_extension) || name.find(clone_mark) != std::string::npos;
+  };
+  std::error_code ignored;
+  for (const auto& folder : entries_named(path_, is_leftover))
+    std::filesystem::remove_all(folder, ignored);
 }
 
 }  // namespace quorate

@@ -26,12 +26,22 @@ public:
   [[nodiscard]] status erase(group_id group) const;
   /// Renames it to `<group ID>.set-aside-<n>` instead.
   [[nodiscard]] status set_aside(group_id group) const;
+  /// The name under which the parent's store keeps the copy that is to become this child's; see `store::keep_copy`.
+  [[nodiscard]] static std::string clone_name(group_id child);
+  /// The folder of that copy.
+  [[nodiscard]] std::filesystem::path clone_path(group_id parent, group_id child) const {
+    return path_of(parent) += "." + clone_name(child);
+  }
+  /// Makes that folder the child's, atomically and durably. \pre the child has no database. Errors: io_failed.
+  [[nodiscard]] status finish_clone(group_id parent, group_id child) const;
+  /// The bytes of the group's table and blob files that other folders account for: a file with n hard links counts as 1/n here.
+  [[nodiscard]] std::uint64_t bytes_shared(group_id group) const;
   /// The stores' folders, in no order.
   [[nodiscard]] std::vector<std::filesystem::path> stores() const;
   [[nodiscard]] std::size_t count() const;
   /// The number of folders that `set_aside` has made.
   [[nodiscard]] std::size_t count_set_aside() const;
-  /// Deletes what an interrupted `erase` has left.
+  /// Deletes what an interrupted `erase` or clone has left.
   void remove_leftovers() const;
 
 private:

@@ -10,6 +10,8 @@
 #include <doctest/doctest.h>
 
 #include <fstream>
+#include <future>
+#include <random>
 
 namespace quorate::testing::disk_shard_stores_test {
 
@@ -38,6 +40,31 @@ struct fixture {
     store_batch changes;
     changes.put("key", value);
     REQUIRE(!open(group)->write(changes, log_index{0}));
+  }
+  /// Clones group 1. The edit appends "+" to the key's value, after it has called `before`.
+  [[nodiscard]] shard_stores::opened clone(std::uint32_t group,
+                                           const std::function<status()>& before = {}) const {
+    shards::Shard row;
+    row.set_group(group);
+    row.set_parent(1);
+    return stores->clone(row, [&](const store_view& parent) -> std::variant<child_state, failure> {
+      if (auto failed = before ? before() : std::nullopt)
+        return *failed;
+      child_state edited{{}, log_index{5}};
+      edited.changes.put("key", parent.get("key").value_or("") + "+");
+      return edited;
+    });
+  }
+  /// Gives group 1 about 2 MB that cannot be compressed, in the rows from "row1000" to "row2999".
+  void fill() const {
+    std::mt19937 random{static_cast<unsigned>(boots)};
+    store_batch rows;
+    for (int i = 1'000; i < 3'000; ++i) {
+      std::string value(1'000, ' ');
+      std::ranges::generate(value, [&] { return static_cast<char>(random()); });
+      rows.put("row" + std::to_string(i), std::move(value));
+    }
+    REQUIRE(!open(1)->write(rows, log_index{0}));
   }
 
   temporary_directory directory;
@@ -124,6 +151,80 @@ TEST_CASE("a damaged or missing shard store waits for a peer's state, and leaves
   CHECK(fs::exists(f.folder / "1" / "damaged-2" / "CURRENT"));
   CHECK(state_restore::awaited_index(*f.open(3)) == log_index{7});
   CHECK(f.open(2)->get("key") == "two");
+}
+
+TEST_CASE("two children are cloned at once, share their parent's files, and outlive it") {
+  fixture f;
+  f.fill();
+  f.write(1, "one");
+  auto odd = std::async(std::launch::async, [&] { return std::get<0>(f.clone(3))->flushed(); });
+  CHECK(std::get<0>(f.clone(2))->get("key") == "one+");
+  CHECK(odd.get() == log_index{5});
+  CHECK(f.open(1)->get("key") == "one");
+  CHECK(f.stores->disk_bytes() < 3'000'000);
+  CHECK(f.stores->store_bytes().at(group_id{3}) > 2'000'000);
+  REQUIRE(!f.stores->erase(group_id{1}, false));
+  f.write(2, "later");
+  f.start();
+  CHECK(std::get<0>(f.clone(2))->get("key") == "later");
+  CHECK(f.open(3)->get("row2999").has_value());
+  CHECK(entries_in(f.folder) == 2);
+}
+
+TEST_CASE("a clone is repeated after a crash at any step before its rename") {
+  fixture f;
+  f.write(1, "one");
+  REQUIRE(!f.open(1)->keep_copy("unedited"));
+  REQUIRE(f.clone(2).index() == 0);
+  f.stores.reset();
+  const auto unedited = f.directory / "unedited";
+  const auto edited = f.directory / "edited";
+  fs::rename(f.folder / "1.unedited", unedited);
+  fs::rename(f.folder / "2", edited);
+  for (const auto& [files, name] : {std::pair{unedited, "1.2.clone.tmp"}, std::pair{unedited, "1.2.clone"},
+                                    std::pair{edited, "1.2.clone"}, std::pair{edited, "2"}}) {
+    fs::copy(files, f.folder / name);
+    f.start();
+    CHECK(entries_in(f.folder) == (fs::exists(f.folder / "2") ? 2 : 1));
+    REQUIRE(f.open(1));
+    CHECK(std::get<0>(f.clone(2))->get("key") == "one+");
+    REQUIRE(!f.stores->erase(group_id{2}, false));
+  }
+}
+
+TEST_CASE("a failed clone leaves no store, and can be repeated") {
+  fixture f;
+  CHECK(std::get<failure>(f.clone(2)).code == errc::in_use);
+  f.write(1, "one");
+  const auto refuse = [] { return status{failure{errc::invalid_command, "refused"}}; };
+  CHECK(std::get<failure>(f.clone(2, refuse)).message == "refused");
+  CHECK(entries_in(f.folder) == 1);
+  CHECK(std::get<0>(f.clone(2))->get("key") == "one+");
+}
+
+TEST_CASE("a child that has run and lost its store waits for a peer's state instead of a clone") {
+  fixture f;
+  f.write(1, "one");
+  const auto mark = key_prefix_of(lasting_role(role_kind::replica, group_id{2})).append(replica_rows::mark);
+  REQUIRE(!f.saved->commit({{mark, ordered_key(7), std::nullopt, false}}, true));
+  CHECK(state_restore::awaited_index(*std::get<0>(f.clone(2))) == log_index{7});
+}
+
+TEST_CASE("a small, idle child returns the space of its pruned rows") {
+  fixture f;
+  f.fill();
+  const auto child = std::get<0>(f.clone(2));
+  auto& disk = dynamic_cast<rocks_store&>(*child);
+  store_batch erasures;
+  for (int i = 1'000; i < 3'000; i += 2)
+    erasures.erase("row" + std::to_string(i));
+  disk.compact_after_next_write();
+  REQUIRE(!child->write(erasures, log_index{6}));
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds{30};
+  while (disk.disk_bytes() >= 1'200'000 && std::chrono::steady_clock::now() < deadline)
+    std::this_thread::sleep_for(std::chrono::milliseconds{10});
+  CHECK(disk.disk_bytes() < 1'200'000);
+  CHECK(child->get("row1001").has_value());
 }
 
 }  // namespace quorate::testing::disk_shard_stores_test
