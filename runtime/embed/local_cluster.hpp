@@ -101,6 +101,9 @@ public:
   /// Creates a keyspace, or changes its replicas or protocol. Errors: too_few_nodes, keyspace_exists; bad_config without
   /// `local_options::keyspaces`.
   void create_keyspace(const keyspace_spec& settings, answer done);
+  /// Raises its number of shards to `shards`, which must be the present one times a power of two. `done` is called when the
+  /// new shards serve, or with the reason for a refusal.
+  void split_keyspace(const std::string& name, std::uint32_t shards, answer done);
   /// `done` is called when all its shards have ended.
   void drop_keyspace(const std::string& name, answer done);
 

@@ -193,6 +193,14 @@ void local_cluster::create_keyspace(const keyspace_spec& settings, answer done) 
   administer(std::move(request), std::move(done));
 }
 
+void local_cluster::split_keyspace(const std::string& name, std::uint32_t shards, answer done) {
+  keyspace_admin request;
+  request.what = keyspace_admin::action::split;
+  request.keyspace.set_name(name);
+  request.keyspace.set_shards(shards);
+  administer(std::move(request), std::move(done));
+}
+
 void local_cluster::drop_keyspace(const std::string& name, answer done) {
   {
     const std::unique_lock lock{mutex_};

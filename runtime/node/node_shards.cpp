@@ -41,7 +41,7 @@ void node::on(const start_shard& message) {
     return;
   const auto& first = row.first();
   auto& state = setup_.shard_host->open_store(id);
-  // A restored group begins with a state. A node that does not have it must not serve an empty one.
+  // A restored or cloned group begins with a state. A node that does not have it must not serve an empty one.
   const auto lacks_state =
       first.start() > 0 && is_member(first, setup_.self) && !state.get(store_keys::applied);
   const auto retired_below = std::max(message.retired_below, epoch_id{lacks_state ? first.number() + 1 : 0});

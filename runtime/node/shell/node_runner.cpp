@@ -30,7 +30,7 @@ public:
   node_runner(node_actor::pointer self, node_setup setup, node_runner_parts parts)
       : self_(self), parts_(std::move(parts)), links_(*parts_.environment->links),
         relay_(std::make_shared<shard_relay>(self->home_system(), parts_.environment->links)),
-        shards_(lifecycle_parts()), node_(with_shard_host(std::move(setup)), *this) {}
+        shards_(lifecycle_parts(setup)), node_(with_shard_host(std::move(setup)), *this) {}
 
   node_actor::behavior_type make_behavior();
 
@@ -43,7 +43,7 @@ public:
   }
 
 private:
-  [[nodiscard]] shard_lifecycle::parts lifecycle_parts();
+  [[nodiscard]] shard_lifecycle::parts lifecycle_parts(const node_setup& setup);
   [[nodiscard]] node_setup with_shard_host(node_setup setup) {
     setup.shard_host = parts_.stores ? &shards_ : nullptr;
     return setup;
@@ -75,7 +75,7 @@ private:
   node node_;
 };
 
-shard_lifecycle::parts node_runner::lifecycle_parts() {
+shard_lifecycle::parts node_runner::lifecycle_parts(const node_setup& setup) {
   return {.self = self_,
           .environment = parts_.environment,
           .stores = parts_.stores,
@@ -89,7 +89,8 @@ shard_lifecycle::parts node_runner::lifecycle_parts() {
           .end_roles = [this](group_id group) { end_roles(links_.own().handles(group)); },
           .erased =
               [this](group_id group) { pass_on<reconciler>(group_id{0}, parts_.self, shard_erased{group}); },
-          .mute = [this](group_id group, bool muted) { relay_->mute(group, muted); }};
+          .mute = [this](group_id group, bool muted) { relay_->mute(group, muted); },
+          .machines = setup.shards.machines};
 }
 
 void node_runner::publish_self() {

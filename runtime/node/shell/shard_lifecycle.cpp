@@ -2,6 +2,7 @@
 #include "runtime/node/shell/shard_lifecycle.hpp"
 
 #include "runtime/messages/shell/type_ids.hpp"
+#include "runtime/replica/shard_division.hpp"
 
 #include <caf/actor_system.hpp>
 #include <caf/send.hpp>
@@ -22,6 +23,11 @@ void run_on(const caf::actor_addr& node, std::function<void()> task) {
     caf::anon_send(actor, node_task{std::move(task)});
 }
 
+status failure_to_open(const shard_stores::opened& result) {
+  const auto* failed = std::get_if<failure>(&result);
+  return failed != nullptr ? status{*failed} : std::nullopt;
+}
+
 }  // namespace
 
 void shard_lifecycle::start(const start_shard& request) {
@@ -29,7 +35,9 @@ void shard_lifecycle::start(const start_shard& request) {
   auto& state = shards_[group];
   if (state.to_erase == shard::erasure::none && parts_.environment->shards.contains(group))
     return set_paused(group, request.paused);
+  const auto awaits_clone = state.waiting_start && state.waiting_start->from_parent;
   state.waiting_start = request;
+  state.waiting_start->from_parent = request.from_parent || awaits_clone;
   advance(group);
 }
 
@@ -118,15 +126,26 @@ void shard_lifecycle::advance(group_id group) {
   case shard::erasure::none:
     if (!state.waiting_start)
       return;
-    run_step(
-        group,
-        [row = state.waiting_start->row](shard_stores& stores) -> status {
-          auto opened = stores.open(*row);
-          auto* failed = std::get_if<failure>(&opened);
-          return failed != nullptr ? status{std::move(*failed)} : std::nullopt;
-        },
-        [this, group] { run_waiting_start(group); });
+    run_step(group, opening_step(*state.waiting_start), [this, group] { run_waiting_start(group); });
   }
+}
+
+shard_lifecycle::store_step shard_lifecycle::opening_step(const start_shard& request) const {
+  const auto& row = request.row;
+  const auto parent = shards_.find(group_id{row->parent()});
+  const auto machine = parts_.machines.find(row->machine());
+  // Once the parent is being erased, a child without a store starts without a vote, and fetches its state.
+  if (!request.from_parent || parent == shards_.end() || parent->second.to_erase != shard::erasure::none ||
+      machine == parts_.machines.end())
+    return [row](shard_stores& stores) { return failure_to_open(stores.open(*row)); };
+  return [row, make = machine->second](shard_stores& stores) {
+    auto failed = failure_to_open(
+        stores.clone(*row, [&](const store_view& sealed) { return state_of_child(make, sealed, *row); }));
+    if (failed)
+      failed->message = "shard " + std::to_string(row->shard()) + " of keyspace " + row->keyspace() +
+                        " cannot be cloned from its parent: " + failed->message;
+    return failed;
+  };
 }
 
 void shard_lifecycle::rows_erased(const journal_done& done) {

@@ -7,6 +7,7 @@
 #include "runtime/node/shard_runner.hpp"
 #include "runtime/observe/shard_board.hpp"
 #include "runtime/shards/replica_messages.hpp"
+#include "runtime/shards/shard_settings.hpp"
 #include "runtime/shards/shard_stores.hpp"
 
 #include <map>
@@ -32,11 +33,13 @@ public:
     std::function<void(group_id)> erased;
     /// Stops or resumes the delivery of other nodes' messages to the group.
     std::function<void(group_id, bool muted)> mute = {};
+    /// The machines of keyspaces, by name. A clone calls its factory on a disk thread.
+    decltype(shard_settings::machines) machines = {};
   };
 
   explicit shard_lifecycle(parts given) : parts_(std::move(given)) {}
 
-  /// Opens the group's store, then calls `run_roles`. If the group runs, it only pauses or resumes it.
+  /// Opens or clones the group's store, then calls `run_roles`. If the group runs, it only pauses or resumes it.
   void start(const start_shard& request);
   /// A role of the group was spawned. Erasure waits for it to end.
   void watch(group_id group, const caf::strong_actor_ptr& actor);
@@ -63,6 +66,7 @@ private:
 
   /// Begins the group's next step, if it has one and can take it now.
   void advance(group_id group);
+  [[nodiscard]] store_step opening_step(const start_shard& request) const;
   /// Runs `step` on a disk thread, then `on_success` here. After a failure, it calls `advance` again later.
   void run_step(group_id group, store_step step, std::function<void()> on_success);
   void retry_later(group_id group, const failure& why);

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A state machine of the user's own, sharded in a local cluster.
+#include "actors/shard_aware.hpp"
 #include "runtime/embed/local_cluster.hpp"
 #include "tests/harness/caf/deterministic_system.hpp"
 
@@ -13,7 +14,7 @@ namespace {
 using namespace std::chrono_literals;
 
 /// A command appends its body to the row of its key; "+other" also needs the key "other". A query is a key.
-class notes final : public state_machine {
+class notes final : public state_machine, public shard_aware {
 public:
   [[nodiscard]] std::string_view name() const override { return "notes"; }
   void apply(log_index, std::span<const command_view> commands, machine_state& state,
@@ -36,6 +37,9 @@ public:
   [[nodiscard]] std::vector<access_need> needs_to_ask(std::string_view key) const override {
     return {access_need::key(access_verb::read, key)};
   }
+  void run_in_shard(std::uint32_t) override {}
+  /// No request reaches another shard's rows, so they need no pruning.
+  [[nodiscard]] status check_split(const store_view&) const override { return {}; }
 };
 
 const machine_row notes_row{"notes", "", [] { return std::make_unique<notes>(); }};
@@ -115,6 +119,29 @@ TEST_CASE("shards sleep, wake, and keep their data across a crash of all nodes")
   for (const auto node : w.cluster->nodes())
     w.cluster->restart(node);
   w.append_to_all(3, "z", "xyz");
+}
+
+TEST_CASE("a keyspace splits while it takes writes, and its children survive a crash of all nodes") {
+  world w;
+  std::string expected = "x";
+  w.append_to_all(1, "x", expected);
+  const auto outcome = std::make_shared<std::optional<errc>>();
+  w.cluster->split_keyspace("notes", 8, [outcome](const client_reply& reply) { *outcome = reply.code; });
+  for (std::uint32_t round = 0; round < 500 && !outcome->has_value(); ++round) {
+    w.append_to_all(1 + round % 3, "y", expected += "y");
+    static_cast<void>(w.det.run_until([&] { return outcome->has_value(); }, 100ms));
+  }
+  REQUIRE(outcome->value_or(errc::unknown_outcome) == errc::ok);
+  for (const auto node : w.cluster->nodes())
+    w.cluster->crash(node);
+  w.det.drain();
+  for (const auto node : w.cluster->nodes())
+    w.cluster->restart(node);
+  w.append_to_all(2, "z", expected += "z");
+  // The parents are erased in the end.
+  CHECK(w.det.run_until(
+      [&] { return w.replicas_at(1) == 8 && w.replicas_at(2) == 8 && w.replicas_at(3) == 8; }, 180s));
+  w.append_to_all(3, "!", expected + "!");
 }
 
 TEST_CASE("replicas move to an added node and back, and a dropped keyspace leaves nothing") {
