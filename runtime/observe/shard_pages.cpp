@@ -73,7 +73,10 @@ nlohmann::ordered_json local_shards_json(const shard_board::contents& shards) {
         {"quarantined", !local.replica.quarantine.empty()},
         {"copying_from", local.sync.source == node_id{} ? "" : holder_name(row.get(), local.sync.source)},
         {"received_bytes", local.sync.received_bytes}};
-    add_snapshot_json(ordered[{local.keyspace, local.shard, group}], local.sync.snapshot);
+    auto& entry = ordered[{local.keyspace, local.shard, group}];
+    if (row && is_parent(*row))
+      entry["parent"] = true;
+    add_snapshot_json(entry, local.sync.snapshot);
   }
   auto out = nlohmann::ordered_json::array();
   for (auto& [order, entry] : ordered)

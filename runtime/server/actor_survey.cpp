@@ -109,6 +109,9 @@ std::vector<actor_figures::group> actor_survey::read_groups(const shard_board::c
     if (keyspace == keyspaces.end() || keyspace->second.settings.machine() != actor_machine_name ||
         !replica.replica.epoch || !replica.replica.member)
       continue;
+    // A parent's number is also that of one of the keyspace's present shards.
+    if (const auto row = shards.view->map->find(id); !row || is_parent(*row))
+      continue;
     if (const auto state = std::dynamic_pointer_cast<rocks_store>(storage_.shards->find(id)))
       add(replica.keyspace, replica.shard, *state);
   }
