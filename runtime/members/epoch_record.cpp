@@ -7,6 +7,7 @@
 #include "runtime/members/listings.hpp"
 #include "runtime/members/member_features.hpp"
 #include "runtime/shards/map_claims.hpp"
+#include "runtime/shards/shard_ancestry.hpp"
 
 #include <algorithm>
 #include <set>
@@ -212,8 +213,39 @@ change_result reconfigure(const wire::Epoch& now, const wire::Change& change, lo
   return {errc::ok, bytes_of(next.number()), std::move(next)};
 }
 
+/// A PREPARE_SPLIT counts as accepted here. The executor then asks the machine, and records its refusal.
+change_result change_split(const wire::Epoch& now, const wire::Change& change, log_index at) {
+  if (now.ended())
+    return refused(errc::no_such_keyspace, "the shard's keyspace has been dropped");
+  const auto step = "step " + std::to_string(change.plan()) + " of a split ";
+  auto next = now;
+  auto& split = *next.mutable_split();
+  if (change.kind() != wire::Change::SEAL) {
+    if (change.plan() <= split.step())
+      return refused(errc::epoch_changed, step + "is not newer than step " + std::to_string(split.step()));
+    split.Clear();
+    split.set_step(change.plan());
+    split.set_prepared(change.kind() == wire::Change::PREPARE_SPLIT);
+    return {errc::ok, {}, std::move(next)};
+  }
+  if (change.first_child() == 0)
+    return refused(errc::invalid_command, step + "names no children");
+  if (!split.prepared() || split.step() != change.plan())
+    return refused(errc::epoch_changed, step + "is not prepared");
+  split.set_first_child(change.first_child());
+  split.set_sealed_at(at.next().value);
+  next.set_ended(true);
+  return {errc::ok, {}, std::move(next)};
+}
+
 /// A shard has no observers: its holders follow the log because the shard map lists them.
 change_result change_shard(const wire::Epoch& now, const wire::Change& change, log_index at) {
+  // Members clone a sealed shard at different times, and must derive the same children.
+  if (is_sealed(now))
+    return refused(errc::no_such_keyspace, "the shard has been split");
+  if (now.level() >= shard_split_level && change.kind() >= wire::Change::PREPARE_SPLIT &&
+      change.kind() <= wire::Change::SEAL)
+    return change_split(now, change, at);
   auto next = now;
   if (change.kind() == wire::Change::END) {
     next.set_ended(true);

@@ -24,7 +24,7 @@ namespace quorate {
 ///  5  keyspaces
 ///  6  keyspace identities, and recovery that keeps the shards; docs/upgrading.md has the list
 ///  7  a delete in parts keeps the keys that are written meanwhile
-///  8  pools, singletons and fences; events that a consumer has set aside
+///  8  pools, singletons and fences; events that a consumer has set aside; splitting keyspaces
 inline constexpr std::uint32_t level_newest = 8;
 
 /// The record of the epoch with which a group begins, at `level_implied`. The caller sets the stored level.
@@ -38,6 +38,10 @@ inline constexpr std::uint32_t level_newest = 8;
 [[nodiscard]] std::vector<member> observers_of(const wire::Epoch& record);
 [[nodiscard]] std::map<std::string, std::string> options_of(const wire::Epoch& record);
 [[nodiscard]] bool is_member(const wire::Epoch& record, node_id node);
+/// Whether the shard has ended in favour of its children.
+[[nodiscard]] inline bool is_sealed(const wire::Epoch& record) {
+  return record.split().first_child() != 0;
+}
 /// Whether the cluster uses slow heartbeats and connections on demand. See docs/sharding.md.
 [[nodiscard]] bool is_large_cluster(const wire::Epoch& record);
 /// Who has this disk, member or observer; null: nobody.

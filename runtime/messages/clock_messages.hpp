@@ -18,6 +18,7 @@ struct clock_moved {
   static constexpr std::string_view name = "clock_moved";
   std::shared_ptr<const store_view> view;
   log_index at;
+  bool is_first_alive = false;  ///< in a shard: no member with a lower ID has reported lately
 };
 
 /// timekeeper -> replica: have this ordered, as a command of this node (command_kind::node). Nobody is told what becomes of it.

@@ -3,6 +3,8 @@
 
 #include "actors/bytes.hpp"
 #include "actors/fatal_storage_error.hpp"
+#include "protocols/quorum.hpp"
+#include "runtime/members/epoch_record.hpp"
 #include "runtime/placement/saved_assignments.hpp"
 #include "runtime/shards/map_claims.hpp"
 #include "runtime/shards/shard_room.hpp"
@@ -29,6 +31,11 @@ std::string replica_label(const shards::Shard& row) {
   return "shard " + std::to_string(row.shard()) + " of keyspace " + row.keyspace();
 }
 
+bool is_sealed_for(const std::optional<shard_progress>& parent, const shards::Shard& child) {
+  return parent && parent->first_child != group_id{0} &&
+         parent->first_child.value + child.shard() % 2 == child.group();
+}
+
 }  // namespace
 
 void reconciler::recover(const journal_view& saved) {
@@ -47,13 +54,10 @@ void reconciler::recover(const journal_view& saved) {
 }
 
 void reconciler::start(out& o) {
-  for (auto& [group, held] : holdings_)
-    if (held.row) {
-      decide_pause(held);
-      run_replica(held, o);
-    } else if (held.saved.phase() == shards::Assignment::ERASING) {
+  for (const auto& [group, held] : holdings_)
+    if (held.saved.phase() == shards::Assignment::ERASING)
       o.send(setup_.self, erase_shard{group, held.saved.set_aside()});
-    }
+  launch_replicas(o);
   update_peers(o);
   publish_replicas(o);
 }
@@ -77,7 +81,7 @@ void reconciler::on(node_id, const health_changed& msg, out& o) {
 void reconciler::on(node_id, const shard_progress& msg, out& o) {
   const auto group = o.sender().group;
   const auto held = holdings_.find(group);
-  if (held == holdings_.end() || !held->second.row)
+  if (held == holdings_.end() || !held->second.launched)
     return;
   auto& progress = held->second.progress;
   if (progress)
@@ -86,6 +90,13 @@ void reconciler::on(node_id, const shard_progress& msg, out& o) {
   if (progress == msg)
     return publish_replicas(o);
   progress = msg;
+  if (msg.first_child != group_id{0})
+    launch_replicas(o);
+  // From now on a boot starts it whatever has become of its parent, which may have crashed back before the seal.
+  if (held->second.saved.from_parent()) {
+    held->second.saved.clear_from_parent();
+    save(group, held->second, o);
+  }
   update_replicas(o);
   report(group, o);
 }
@@ -136,6 +147,7 @@ void reconciler::follow_map(out& o) {
       ++one;
     }
   }
+  launch_replicas(o);
   update_replicas(o);
   update_peers(o);
   // While the timer runs it repeats the reports. Each accepted one changes the map, and must not cause another round.
@@ -149,24 +161,23 @@ void reconciler::hold(const shard_row& row, out& o) {
   if (const auto known = holdings_.find(group);
       row->lost() && (known == holdings_.end() || !known->second.row))
     return;
+  const auto is_new = !holdings_.contains(group);
   auto& held = holdings_[group];
   if (held.saved.phase() == shards::Assignment::ERASING)
     return;
   if (held.row && held.saved.history() == cluster_.map->history() && held.row->version() >= row->version())
     return;
-  const auto starts = !held.row;
-  if (starts)
+  if (is_new)
+    held.saved.set_from_parent(row->parent() != 0 && is_member(row->first(), setup_.self));
+  if (!held.row) {
+    o.note(severity::debug, "starting a replica of " + replica_label(*row));
     held.saved.set_retired_below(std::max(held.saved.retired_below(), row->votes_from()));
+  }
   held.row = row;
   held.saved.set_phase(shards::Assignment::RUNNING);
   held.saved.set_history(cluster_.map->history());
   save_floor(o);
   save(group, held, o);
-  if (!starts)
-    return;
-  o.note(severity::debug, "starting a replica of " + replica_label(*row));
-  decide_pause(held);
-  run_replica(held, o);
 }
 
 void reconciler::release(group_id group, holding& held, out& o) {
@@ -176,7 +187,7 @@ void reconciler::release(group_id group, holding& held, out& o) {
   const auto foreign = held.saved.history() != map.history();
   const auto left =
       row && !row->lost() && (!foreign || row->votes_from() > 0) && !is_holder(*row, setup_.self);
-  if (!left && !map.was_removed(group))
+  if (!left && !map.was_removed(group) && !is_abandoned(held))
     return;
   const auto set_aside = map.was_replaced(group) || (!left && (foreign || held.row->lost()));
   o.note(severity::info, (set_aside ? "setting aside the replica of " : "erasing the replica of ") +
@@ -184,6 +195,7 @@ void reconciler::release(group_id group, holding& held, out& o) {
   auto tombstone = held.saved;
   tombstone.set_phase(shards::Assignment::ERASING);
   tombstone.set_set_aside(set_aside);
+  tombstone.clear_from_parent();
   if (row)
     tombstone.set_retired_below(std::max(tombstone.retired_below(), row->stable_epoch()));
   held = {std::move(tombstone), nullptr, std::nullopt, std::nullopt};
@@ -208,6 +220,77 @@ void reconciler::save_floor(out& o) {
   o.save(std::string{map_floor_key}, floor_.SerializeAsString());
 }
 
+// --- splits --------------------------------------------------------------------------------------
+
+const reconciler::holding* reconciler::source_of(const holding& child) const {
+  if (!child.saved.from_parent())
+    return nullptr;
+  const auto parent = holdings_.find(group_id{child.row->parent()});
+  return parent != holdings_.end() && parent->second.row ? &parent->second : nullptr;
+}
+
+bool reconciler::is_abandoned(const holding& child) const {
+  if (child.launched || cluster_.map->find(group_id{child.row->group()}))
+    return false;
+  // A row that is not lost has been confirmed by a plan, which a sealed shard would have refused.
+  const auto parent = cluster_.map->find(group_id{child.row->parent()});
+  return parent && !parent->lost() && parent->first_child() + child.row->shard() % 2 != child.row->group();
+}
+
+void reconciler::launch_replicas(out& o) {
+  for (auto& [group, held] : holdings_) {
+    if (!held.row || held.launched)
+      continue;
+    if (const auto* parent = source_of(held);
+        parent != nullptr && !is_sealed_for(parent->progress, *held.row))
+      continue;
+    held.launched = true;
+    decide_pause(held);
+    run_replica(held, o);
+  }
+}
+
+bool reconciler::is_ready_to_seal(const holding& held) const {
+  if (!held.progress || !is_parent(*held.row) || held.row->dropping() || held.row->lost() ||
+      held.pause.paused())
+    return false;
+  const auto& progress = *held.progress;
+  if (!progress.member || !progress.prepared || progress.ended || progress.plan != held.row->plan() ||
+      progress.state == replica_state::quarantined || progress.state == replica_state::stopped)
+    return false;
+  const auto unreachable = unreachable_holders(*held.row);
+  const auto reachable =
+      std::ranges::count_if(progress.members, [&](node_id node) { return !unreachable.contains(node); });
+  return majority{progress.members.size()}.reached(static_cast<std::size_t>(reachable));
+}
+
+bool reconciler::is_being_cloned(const holding& held) const {
+  if (!held.progress || held.progress->first_child == group_id{0})
+    return false;
+  const auto is_starting = [&](std::uint32_t group) {
+    const auto child = holdings_.find(group_id{group});
+    return child != holdings_.end() && child->second.launched && !child->second.progress;
+  };
+  return is_starting(held.progress->first_child.value) || is_starting(held.progress->first_child.value + 1);
+}
+
+void reconciler::grant_seals() {
+  std::vector<holding*> waiting;
+  std::size_t taken = 0;
+  for (auto& [group, held] : holdings_) {
+    const auto is_ready = is_ready_to_seal(held);
+    held.may_seal = held.may_seal && is_ready;
+    // Another member may have proposed the seal, and the clone costs the same then.
+    if (held.may_seal || is_being_cloned(held))
+      ++taken;
+    else if (is_ready)
+      waiting.push_back(&held);
+  }
+  // In the order of the groups, so that the members of a parent mostly give it a turn at the same time.
+  for (auto* held : waiting)
+    held->may_seal = taken++ < seals_max;
+}
+
 // --- disk space ----------------------------------------------------------------------------------
 
 bool reconciler::decide_pause(holding& held) const {
@@ -216,13 +299,15 @@ bool reconciler::decide_pause(holding& held) const {
 }
 
 void reconciler::run_replica(const holding& held, out& o) const {
-  o.send(setup_.self, start_shard{held.row, epoch_id{held.saved.retired_below()}, held.pause.paused()});
+  const auto* parent = source_of(held);
+  o.send(setup_.self, start_shard{held.row, epoch_id{held.saved.retired_below()}, held.pause.paused(),
+                                  parent != nullptr && is_sealed_for(parent->progress, *held.row)});
 }
 
 void reconciler::update_pauses(out& o) {
   std::set<group_id> paused;
   for (auto& [group, held] : holdings_) {
-    if (held.row && decide_pause(held)) {
+    if (held.launched && decide_pause(held)) {
       if (held.pause.paused())
         o.note(severity::warning, "pausing the replica of " + replica_label(*held.row) +
                                       ": the disk is below its reserve (cluster.limits.disk-reserve)");
@@ -280,14 +365,16 @@ std::size_t reconciler::grant_copies() {
 
 void reconciler::update_replicas(out& o) {
   update_pauses(o);
+  grant_seals();
   const auto share = setup_.move_bytes / std::max<std::size_t>(grant_copies(), 1);
   for (auto& [group, held] : holdings_) {
     if (!held.progress)
       continue;
     shard_assignment now{held.row, unreachable_holders(*held.row), held.may_copy ? share : 0,
-                         held.pause.paused()};
+                         held.pause.paused(), held.may_seal};
     if (held.told && held.told->row == now.row && held.told->unreachable == now.unreachable &&
-        held.told->copy_bytes == now.copy_bytes && held.told->paused == now.paused)
+        held.told->copy_bytes == now.copy_bytes && held.told->paused == now.paused &&
+        held.told->may_seal == now.may_seal)
       continue;
     held.told = now;
     o.send(aim{group}, setup_.self, std::move(now));
@@ -302,7 +389,9 @@ void reconciler::publish_replicas(out& o) {
       continue;
     auto& report = now.replicas[group];
     if (!held.progress) {
-      now.opening.insert(group);
+      // A replica that is opening for too long counts as stopped, but a child may wait for any time.
+      if (held.launched)
+        now.opening.insert(group);
       continue;
     }
     report = {held.progress->state, held.progress->epoch, {}, held.progress->load};
@@ -351,7 +440,8 @@ void reconciler::publish_view(out& o) const {
 // --- reports -------------------------------------------------------------------------------------
 
 std::optional<shards::Report> reconciler::claim_of(const holding& held) const {
-  if (!held.progress || !map_is_current() || held.progress->ended || held.row->dropping() ||
+  if (!held.progress || !map_is_current() || held.row->dropping() ||
+      (held.progress->ended && held.progress->first_child == group_id{0}) ||
       (held.saved.history() == cluster_.map->history() && !held.row->lost()))
     return std::nullopt;
   shards::Report report;
@@ -360,6 +450,7 @@ std::optional<shards::Report> reconciler::claim_of(const holding& held) const {
   *claim.mutable_row() = *held.row;
   claim.set_epoch(held.progress->epoch.value);
   claim.set_plan(held.progress->plan);
+  claim.set_first_child(held.progress->first_child.value);
   for (const auto member : held.progress->members)
     claim.add_members(member.value);
   return is_new_claim(*cluster_.map, *cluster_.record, claim) ? std::optional{std::move(report)}
@@ -376,11 +467,20 @@ std::optional<shards::Report> reconciler::report_of(const holding& held) const {
   const auto& progress = *held.progress;
   const auto finished = !row.dropping() && !is_stable(row) && progress.closed && progress.plan == row.plan();
   const auto ended = progress.ended && !row.ended();
-  if (!finished && !ended)
+  const auto answered = row.split_step() != 0 && row.split_step() == progress.split_step && !row.prepared() &&
+                        !is_parent(row) && !row.dropping() && !row.lost();
+  const auto pruned = row.pruning() && !progress.pruning && !row.dropping() && !row.lost();
+  if (!finished && !ended && !answered && !pruned)
     return std::nullopt;
   shards::Report report;
   report.set_group(row.group());
   report.set_ended(ended);
+  report.set_first_child(progress.first_child.value);
+  report.set_pruned(pruned);
+  if (answered) {
+    report.set_split_step(progress.split_step);
+    report.set_split_refusal(progress.split_refusal);
+  }
   if (finished) {
     report.set_plan(progress.plan);
     report.set_epoch(progress.epoch.value);
@@ -408,7 +508,10 @@ void reconciler::verify() const {
     const auto& held = entry.second;
     ENSURE((held.row != nullptr) == (held.saved.phase() == shards::Assignment::RUNNING),
            who() + "a running replica has no row, or a tombstone has one");
-    ENSURE(held.row || (!held.progress && !held.may_copy), who() + "an erased replica is still in use");
+    ENSURE(held.launched ? held.row != nullptr : !held.progress && !held.may_copy && !held.may_seal,
+           who() + "an erased replica or a waiting child is in use");
+    ENSURE(!held.row || held.launched || source_of(held) != nullptr,
+           who() + "a replica waits without a parent");
     ENSURE(!held.row || is_holder(*held.row, setup_.self), who() + "an assignment is for other nodes");
     ENSURE(!held.row || held.saved.history() != floor_.history() || held.row->version() <= floor_.version(),
            who() + "an assignment is newer than the saved version of the map");

@@ -25,7 +25,8 @@ struct reconciler_setup {
 /// Starts a replica for each row that lists this node as a holder, and erases it when the row no longer does. It also
 /// distributes the `shard_view`, decides which replicas may copy and which must pause, and reports finished plans to group 0.
 /// Invariants: it never acts on an older map than one it has acted on, although group 0 can step back in a crash; a group is
-/// not started again while it is being erased; at most `copies_max` replicas copy.
+/// not started again while it is being erased; at most `copies_max` replicas copy; a child is cloned only
+/// from a parent that has executed its seal here, and never once it has run here.
 /// Durability: an assignment is saved before its group starts or learns of it, and a tombstone before anything is erased. A
 /// boot starts from these rows alone, so shards run while group 0 is down.
 /// Source: docs/reconfiguration.md.
@@ -36,6 +37,7 @@ public:
   using handles = messages<cluster_changed, health_changed, shard_progress, shard_erased, disk_measured>;
   static constexpr role_kind kind = role_kind::reconciler;
   static constexpr std::size_t copies_max = 2;
+  static constexpr std::size_t seals_max = 2;
 
   explicit reconciler(reconciler_setup setup) : setup_(std::move(setup)) {}
 
@@ -60,6 +62,8 @@ private:
     std::optional<shard_assignment> told;    ///< last sent to the replica
     bool may_copy = false;
     replica_pause pause = {};
+    bool launched = false;  ///< `start_shard` has been sent; until then a child waits for its parent
+    bool may_seal = false;
   };
 
   [[nodiscard]] bool map_is_current() const;
@@ -68,6 +72,16 @@ private:
   void release(group_id group, holding& held, out& o);
   void save(group_id group, const holding& held, out& o);
   void save_floor(out& o);
+  /// The parent's replica on this node, if this child is still to be cloned from it.
+  [[nodiscard]] const holding* source_of(const holding& child) const;
+  /// Whether the map has taken back a waiting child's parent as a shard that does not split.
+  [[nodiscard]] bool is_abandoned(const holding& child) const;
+  /// Starts the replicas that are not running, except for children whose parent is not sealed here yet.
+  void launch_replicas(out& o);
+  [[nodiscard]] bool is_ready_to_seal(const holding& held) const;
+  /// Whether the replica is sealed, and a child of it has yet to start here.
+  [[nodiscard]] bool is_being_cloned(const holding& held) const;
+  void grant_seals();
   /// Returns whether the replica must now pause or resume.
   bool decide_pause(holding& held) const;
   void run_replica(const holding& held, out& o) const;

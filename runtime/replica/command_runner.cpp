@@ -135,7 +135,7 @@ batch_state& batch_runner::run(std::span<const command_view> commands, std::uint
   auto& state = state_ ? *state_ : state_.emplace(below_, level);
   if (pending.empty())
     return state;
-  if (results_.results.empty()) {
+  if (results_.results.empty() && !has_hook_writes_) {
     results_ = run_commands(machine_, index_, pending, state);
     return state;
   }
@@ -146,6 +146,18 @@ batch_state& batch_runner::run(std::span<const command_view> commands, std::uint
   std::ranges::move(more.results, std::back_inserter(results_.results));
   results_.thrown += more.thrown;
   return state;
+}
+
+bool batch_runner::run_hook(std::span<const command_view> commands, std::uint32_t level,
+                            const std::function<bool(machine_state&)>& hook) {
+  auto& state = run(commands, level);
+  batch_state layer{&state, state.level()};
+  auto succeeded = false;
+  if (thrown_by(machine_, caught::any_type, [&] { succeeded = hook(layer); }) || !succeeded)
+    return false;
+  layer.keep(state);
+  has_hook_writes_ = true;
+  return true;
 }
 
 machine_answer run_query(const state_machine& machine, std::string_view request, const store_view& view) {

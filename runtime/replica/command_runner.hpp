@@ -43,6 +43,11 @@ public:
   /// level of the first call holds for the whole batch. \pre `commands` begins with the commands of the
   /// previous call
   batch_state& run(std::span<const command_view> commands, std::uint32_t level);
+  /// Like `run`, and then calls `hook` on the state. Returns false if it has failed or thrown, which undoes its writes.
+  /// \pre level >= any_exception_level
+  [[nodiscard]] bool run_hook(std::span<const command_view> commands, std::uint32_t level,
+                              const std::function<bool(machine_state&)>& hook);
+  [[nodiscard]] bool has_hook_writes() const { return has_hook_writes_; }
   /// One result for each command executed so far.
   [[nodiscard]] commands_run& results() { return results_; }
 
@@ -52,6 +57,7 @@ private:
   const store_view* below_;
   std::optional<batch_state> state_;
   commands_run results_;
+  bool has_hook_writes_ = false;
 };
 
 /// Runs a query; whatever it throws becomes an error response. Only a failed read of the store passes through.

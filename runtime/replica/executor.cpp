@@ -8,6 +8,7 @@
 #include "actors/hash.hpp"
 #include "actors/limits.hpp"
 #include "actors/machine_extensions.hpp"
+#include "actors/shard_aware.hpp"
 #include "runtime/access/change_identity.hpp"
 #include "runtime/effects/effect_rows.hpp"
 #include "runtime/members/epoch_record.hpp"
@@ -42,8 +43,24 @@ constexpr std::string_view thrown_earlier =
 
 static_assert(store_keys::shard_map == map_keys::all && store_keys::epoch == map_keys::epoch);
 
-outcome keyspace_dropped(const command_id& id) {
-  return {id, errc::no_such_keyspace, payload{"the keyspace has been dropped; the command was not executed"}};
+outcome refusal_after_end(const command_id& id, const wire::Epoch& record) {
+  return {id, errc::no_such_keyspace,
+          payload{is_sealed(record) ? "the shard has been split; the command was not executed"
+                                    : "the keyspace has been dropped; the command was not executed"}};
+}
+
+/// Has the default hooks, which refuse a split.
+struct unaware_of_shards final : shard_aware {
+  void run_in_shard(std::uint32_t) override {}
+};
+
+/// Never empty, and ASCII, since a record with invalid UTF-8 could not be read again.
+std::string recorded_refusal(std::string_view message) {
+  constexpr std::size_t bytes_max = 1'024;
+  std::string text{message.empty() ? "its state machine has refused" : message.substr(0, bytes_max)};
+  std::ranges::replace_if(
+      text, [](unsigned char c) { return c < ' ' || c > '~'; }, '?');
+  return text;
 }
 
 bool is_for_actors(const state_machine& machine, const command_view& c) {
@@ -182,7 +199,62 @@ outcome executor::change_map(const command_view& c, log_index index, store_batch
   return {c.id, result.code, payload{std::move(result.body)}};
 }
 
-outcome executor::change_cluster(const command_view& c, log_index index, store_batch& writes) {
+/// A batch while it is executed. The machine's commands are collected in `fresh`, and run together at the end.
+struct executor::open_batch {
+  open_batch(executor& owner, std::span<const command_view> all)
+      : commands(all), index(owner.point_.next), results(all.size()), below(owner.store_),
+        runner(owner.machine_, index, &below) {
+    fresh.reserve(all.size());
+    places.reserve(all.size());
+    writes.reserve(all.size() + rows_per_batch);
+  }
+
+  static constexpr std::size_t rows_per_batch = 16;  ///< about, beside one for each command
+
+  void add_fresh(std::size_t position) {
+    fresh.push_back(commands[position]);
+    places.push_back(position);
+  }
+
+  std::span<const command_view> commands;
+  log_index index;
+  store_batch writes;
+  std::vector<outcome> results;
+  std::vector<command_view> fresh;
+  std::vector<std::size_t> places;   ///< of the fresh ones
+  std::vector<std::size_t> running;  ///< with the ID of an earlier command of this batch
+  std::vector<std::size_t> again;    ///< under an idempotency key of this batch
+  std::set<std::string_view> keys;   ///< of the fresh ones
+  const machine_view below;
+  batch_runner runner;
+};
+
+void executor::run_split_step(open_batch& batch, wire::Split& split) {
+  static const unaware_of_shards fallback;
+  const auto* own = dynamic_cast<const shard_aware*>(&machine_);
+  const shard_aware& hooks = own != nullptr ? *own : fallback;
+  if (split.prepared()) {
+    // The text of an exception may differ between builds, and the record must not.
+    status refusal = failure{errc::invalid_command, "its state machine threw an exception in prepare_split"};
+    if (batch.runner.run_hook(batch.fresh, record_.level(), [&](machine_state& state) {
+          refusal = hooks.prepare_split(state);
+          return !refusal;
+        }))
+      return;
+    split.set_prepared(false);
+    split.set_refusal(recorded_refusal(refusal ? refusal->message : ""));
+  }
+  // Also after a refusal, because only a prepared record is ever cancelled.
+  if (record_.split().prepared())
+    static_cast<void>(batch.runner.run_hook(batch.fresh, record_.level(), [&](machine_state& state) {
+      hooks.cancel_split(state);
+      return true;
+    }));
+}
+
+outcome executor::change_cluster(open_batch& batch, const command_view& c) {
+  const auto index = batch.index;
+  auto& writes = batch.writes;
   if (auto why = refuse_admin(c))
     return {c.id, errc::forbidden, payload{std::move(*why)}};
   auto result = execute_change(record_, c.body, index);
@@ -199,6 +271,8 @@ outcome executor::change_cluster(const command_view& c, log_index index, store_b
       rules->adopt_etcd_users(writes);
       access_ = std::move(rules);
     }
+    if (result.record->split().step() != record_.split().step())
+      run_split_step(batch, *result.record->mutable_split());
     record_ = std::move(*result.record);
     ++record_version_;
     writes.put(std::string{store_keys::epoch}, record_.SerializeAsString());
@@ -275,36 +349,6 @@ void executor::replay(std::string_view body, epoch_id epoch, cursor at,
   expected_.reset();
 }
 
-/// A batch while it is executed. The machine's commands are collected in `fresh`, and run together at the end.
-struct executor::open_batch {
-  open_batch(executor& owner, std::span<const command_view> all)
-      : commands(all), index(owner.point_.next), results(all.size()), below(owner.store_),
-        runner(owner.machine_, index, &below) {
-    fresh.reserve(all.size());
-    places.reserve(all.size());
-    writes.reserve(all.size() + rows_per_batch);
-  }
-
-  static constexpr std::size_t rows_per_batch = 16;  ///< about, beside one for each command
-
-  void add_fresh(std::size_t position) {
-    fresh.push_back(commands[position]);
-    places.push_back(position);
-  }
-
-  std::span<const command_view> commands;
-  log_index index;
-  store_batch writes;
-  std::vector<outcome> results;
-  std::vector<command_view> fresh;
-  std::vector<std::size_t> places;   ///< of the fresh ones
-  std::vector<std::size_t> running;  ///< with the ID of an earlier command of this batch
-  std::vector<std::size_t> again;    ///< under an idempotency key of this batch
-  std::set<std::string_view> keys;   ///< of the fresh ones
-  const machine_view below;
-  batch_runner runner;
-};
-
 std::vector<outcome> executor::apply(std::string_view body, epoch_id epoch, cursor at, bool awaited) {
   auto commands = decode_commands(body);
   ENSURE(commands, "batch " + std::to_string(point_.next.value) + " cannot be read");
@@ -327,7 +371,7 @@ std::vector<outcome> executor::apply(std::string_view body, epoch_id epoch, curs
     access_->begin(writes);
   for (std::size_t i = 0; i < commands->size(); ++i)
     take_command(batch, i);
-  if (!batch.fresh.empty())
+  if (!batch.fresh.empty() || batch.runner.has_hook_writes())
     run_machine(batch, awaited);
   answer_duplicates(batch);
   for (std::size_t i = 0; i < commands->size(); ++i)
@@ -361,11 +405,11 @@ void executor::take_command(open_batch& batch, std::size_t position) {
   if (c.kind == command_kind::open_session)
     result = open_session(c, batch.index, position);
   else if (c.kind == command_kind::change_cluster)
-    result = change_cluster(c, batch.index, batch.writes);
+    result = change_cluster(batch, c);
   else if (c.kind == command_kind::cut)
     result = take_cut_command(c, batch.index);
   else if (c.kind == command_kind::node && record_.ended())
-    result = keyspace_dropped(c.id);
+    result = refusal_after_end(c.id, record_);
   else if (c.kind == command_kind::node)
     batch.add_fresh(position);
   else if (is_shard_ && c.kind != command_kind::machine)
@@ -379,7 +423,7 @@ void executor::take_command(open_batch& batch, std::size_t position) {
 
 outcome executor::open_session(const command_view& c, log_index index, std::size_t position) {
   if (record_.ended())
-    return keyspace_dropped(c.id);
+    return refusal_after_end(c.id, record_);
   if (auto why = refuse(c))
     return {c.id, errc::forbidden, payload{std::move(*why)}};
   std::string id;
@@ -454,7 +498,7 @@ std::optional<outcome> executor::take_machine_command(open_batch& batch, std::si
     }
   }
   if (record_.ended())
-    return keyspace_dropped(c.id);
+    return refusal_after_end(c.id, record_);
   if (access_->judged() && !is_admin && record_.level() >= strict_access_level) {
     const std::function<const store_view*()> state_so_far = [&] {
       return &batch.runner.run(batch.fresh, record_.level());

@@ -69,6 +69,11 @@ void replica::recover(const journal_view& saved) {
     count_members();
     return;
   }
+  // A child's row only has a hint. Its first record is in the store, and is derived from the parent's seal.
+  if (shard_ && setup_.shard->row->parent() != 0 && next() > log_index{0} && epoch() == setup_.epoch) {
+    epochs_ = epoch_lifecycle{setup_.self, newest()};
+    epochs_.bar_below(setup_.shard->retired_below);
+  }
   quarantine_.recover(saved);
   // The first results of a quarantined state are known to be wrong.
   log_.recover(saved, setup_, state_.idle(), setup_.checks_replay && !quarantine_.active());
@@ -239,9 +244,10 @@ void replica::upkeep(out& o) {
     return;
   log_.flush_when_due(*setup_.state, o.now());
   advance_repair(o);
-  if (shard_)
-    shard_->load.sample(*setup_.machine, *setup_.state, next(), shard_->sleep.about_to_sleep(o.now()),
-                        o.now());
+  if (!shard_)
+    return;
+  shard_->serve_store(group(), o.now());
+  shard_->load.sample(*setup_.machine, *setup_.state, next(), shard_->sleep.about_to_sleep(o.now()), o.now());
 }
 
 bool replica::batches_arrive() const {

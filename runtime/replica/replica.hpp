@@ -136,7 +136,7 @@ private:
   void keep_awake(shard_sleep::work kind, out& o);
   /// Shows a peer's report, with any answer in it, to the shard's mover and the group's clock.
   void hear_for_duties(node_id from, const wire::Applied& msg, out& o);
-  /// Reports progress to the reconciler, wakes the group if it has work, and proposes the next step of a move.
+  /// Reports progress to the reconciler, wakes the group if it has work, and proposes the next step of a move or a split.
   void serve_shard(out& o);
   void sleep_when_idle(out& o);
   /// Proposes the skips that are due, and releases the reads that have waited for one.

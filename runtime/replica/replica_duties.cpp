@@ -60,6 +60,8 @@ void replica::serve_shard(out& o) {
   if (!shard_)
     return;
   lag_.check_start(next(), peers_);
+  if (shard_->assigned().may_seal && !state_.running())
+    shard_->serve_store(group(), o.now());
   if (auto news = shard_->take_progress(group(), lag_))
     o.send_now(setup_.self, std::move(*news));  // of executed batches, which a majority has on disk
   if (intake_.size() > 0 || !reads_.empty() || shard_->needs_peers(group(), watchers_.feed_waits()))
@@ -78,7 +80,8 @@ void replica::sleep_when_idle(out& o) {
   serve_clocks(o);
   if (!backlog_.empty())
     return keep_awake(shard_sleep::work::shared, o);
-  if (!shard_->sleep.working() && shard_->clock_awaited(*setup_.machine, *setup_.state, next()))
+  if (!shard_->sleep.working() && !newest().ended() &&
+      shard_->clock_awaited(*setup_.machine, *setup_.state, next()))
     keep_awake(shard_sleep::work::shared, o);
   if (!shard_->sleep.about_to_sleep(o.now()))
     return;
@@ -174,7 +177,7 @@ bool replica::trim_events(out& o) {
 }
 
 void replica::watch_timers(out& o) {
-  if (!has_effects() || !shard_ || !shard_->sleep.asleep())
+  if (!has_effects() || !shard_ || !shard_->sleep.asleep() || newest().ended())
     return;
   update_clock(o);
   const auto wait = effects_->until_next_timer(roster_.members);

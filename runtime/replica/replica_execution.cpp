@@ -173,6 +173,9 @@ void replica::state_advanced(out& o) {
   if (backlog_.drop_void(epoch(), o) && epochs_.has_begun(epoch()))
     pass_on(o);
   mind_seal(o);
+  // The keys of a sealed shard are unavailable until the reconciler has started its children.
+  if (shard_ && shard_->has_split_news(newest()))
+    serve_shard(o);
   // The states within one message of sync are known to be outdated.
   if (backlog_.continues_chunk())
     return;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/replica/shard_duties.hpp"
 
+#include "actors/shard_aware.hpp"
 #include "protocols/quorum.hpp"
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/replica/lag_meter.hpp"
@@ -37,7 +38,9 @@ void shard_duties::track_copy(bool member, log_index next, const peer_progress& 
 
 bool shard_duties::unsettled(const wire::Epoch& record, log_index next, const peer_progress& peers) const {
   const auto& row = *assigned_.row;
-  return !is_stable(row) || row.dropping() || row.plan() != record.plan() ||
+  const auto follows_row = !is_sealed(record);
+  return (follows_row && (!is_stable(row) || row.dropping() || row.plan() != record.plan())) ||
+         due_split_change(assigned_, record) ||
          std::ranges::any_of(record.members(), [&](const wire::Member& m) {
            const node_id node{m.id()};
            return node != self_ && !assigned_.unreachable.contains(node) &&
@@ -61,6 +64,22 @@ bool shard_duties::clock_awaited(const state_machine& machine, const changing_st
         machine.clocks(rows), [](const machine_clock& clock) { return clock.awaited || clock.unfinished; });
   }
   return clock_awaited_;
+}
+
+void shard_duties::serve_store(const replica_view& group, time_point now) {
+  if (group.quarantine.active())
+    return;
+  splitter.flush_for_seal(assigned_, group.state.record(), *group.setup.state, group.next(), now);
+  if (!pruning_ || group.next() == log_index{0})
+    return;
+  const auto* hooks = dynamic_cast<const shard_aware*>(group.setup.machine.get());
+  pruning_ = hooks != nullptr && hooks->needs_pruning(machine_view{*group.setup.state});
+}
+
+bool shard_duties::has_split_news(const wire::Epoch& record) const {
+  const auto& split = record.split();
+  return reported_ &&
+         (reported_->split_step != split.step() || reported_->first_child.value != split.first_child());
 }
 
 std::optional<shard_progress> shard_duties::changed(const shard_progress& now) {
@@ -90,6 +109,15 @@ std::optional<shard_progress> shard_duties::take_progress(const replica_view& gr
     now.state = replica_state::serving;
   now.behind = gap.is_behind(assigned_, record, group.next(), group.peers);
   now.load = load.figures();
+  now.split_step = record.split().step();
+  now.prepared = record.split().prepared();
+  now.split_refusal = record.split().refusal();
+  now.pruning = pruning_;
+  // A damaged state or a placeholder must not be cloned, and an end without children would mean a drop.
+  if (!group.quarantine.active())
+    now.first_child = group_id{record.split().first_child()};
+  else if (is_sealed(record))
+    now.ended = false;
   return changed(now);
 }
 
@@ -105,7 +133,8 @@ std::optional<wire::Change> shard_duties::next_change(const replica_view& group,
   if (!group.takes_commands() || !group.epochs.is_open() || assigned_.paused ||
       (group.setup.may_follow_plan && !group.setup.may_follow_plan(*assigned_.row, record)))
     return std::nullopt;
-  return mover.next_change(assigned_, record, group.next(), group.peers, now);
+  auto move = mover.next_change(assigned_, record, group.next(), group.peers, now);
+  return move ? move : splitter.next_change(assigned_, record, now);
 }
 
 }  // namespace quorate

@@ -8,6 +8,7 @@
 #include "runtime/replica/shard_load_meter.hpp"
 #include "runtime/replica/shard_mover.hpp"
 #include "runtime/replica/shard_sleep.hpp"
+#include "runtime/replica/shard_splitter.hpp"
 
 #include <optional>
 #include <vector>
@@ -27,7 +28,8 @@ struct shard_replica_setup {
 class shard_duties {
 public:
   shard_duties(node_id self, const shard_replica_setup& setup, boot_id boot = {})
-      : mover(self, boot), sleep(setup.sleep_after), gap(self), self_(self), assigned_{setup.row, {}, 0} {}
+      : mover(self, boot), splitter(self), sleep(setup.sleep_after), gap(self),
+        self_(self), assigned_{setup.row, {}, 0}, pruning_(setup.row->split_from() != 0) {}
 
   void assign(const shard_assignment& assigned) { assigned_ = assigned; }
   [[nodiscard]] const shard_assignment& assigned() const { return assigned_; }
@@ -44,16 +46,23 @@ public:
   /// Whether a clock of the machine must keep moving, as for a TTL. The result is cached by `next`.
   [[nodiscard]] bool clock_awaited(const state_machine& machine, const changing_state& state, log_index next);
 
+  /// Does the part of the duties that needs the store: it notices the end of pruning, and flushes before a seal.
+  /// \pre no batch is running
+  void serve_store(const replica_view& group, time_point now);
+  /// Whether the record has a step of a split that the reconciler has not been told of.
+  [[nodiscard]] bool has_split_news(const wire::Epoch& record) const;
+
   /// Returns `now` if it differs from the progress that was last returned.
   [[nodiscard]] std::optional<shard_progress> changed(const shard_progress& now);
   /// Returns the replica's progress if the reconciler has to be told of it.
   [[nodiscard]] std::optional<shard_progress> take_progress(const replica_view& group, const lag_meter& lag);
   /// Whether the group's condition keeps all replicas awake. `is_watched`: the feed waits for a new state.
   [[nodiscard]] bool needs_peers(const replica_view& group, bool is_watched) const;
-  /// The step of a move that this replica has to propose now, if any.
+  /// The step of a move or a split that this replica has to propose now, if any.
   [[nodiscard]] std::optional<wire::Change> next_change(const replica_view& group, time_point now);
 
   shard_mover mover;
+  shard_splitter splitter;
   shard_sleep sleep;
   catch_up_gap gap;
   shard_load_meter load;
@@ -61,6 +70,7 @@ public:
 private:
   node_id self_;
   shard_assignment assigned_;
+  bool pruning_;  ///< never set again, since only `inherit` makes rows foreign
   bool copying_ = true;
   std::optional<log_index> copy_until_;
   std::optional<log_index> clocks_read_at_;

@@ -11,8 +11,6 @@ namespace quorate {
 
 namespace {
 
-constexpr duration mover_stagger = std::chrono::milliseconds{500};  // between one member and the next
-constexpr duration move_proposed_again = std::chrono::seconds{1};
 constexpr duration target_heard_within = std::chrono::seconds{2};  // replicas report at least once a second
 /// An answer waits for the disk, so each further round lasts twice as long.
 constexpr duration first_probe_lasts = std::chrono::milliseconds{250};
@@ -101,29 +99,22 @@ std::optional<wire::Change> shard_mover::next_change(const shard_assignment& ass
   if (plan_ != row.plan()) {
     plan_ = row.plan();
     joiners_.clear();
-    ready_since_.reset();
-    proposed_at_.reset();
+    schedule_.restart();
     round_.reset();
     rounds_failed_ = 0;
   }
   const auto due = row.dropping()
                        ? !record.ended()
                        : row.plan() > record.plan() && target_is_ready(assigned, record, next, peers, now);
-  if (!due) {
-    ready_since_.reset();
+  if (!due || is_sealed(record)) {
+    schedule_.postpone();
     return std::nullopt;
   }
-  if (!ready_since_)
-    ready_since_ = now;
-  const auto rank = std::ranges::count_if(record.members(), [&](const wire::Member& m) {
-    return m.id() < self_.value && !assigned.unreachable.contains(node_id{m.id()});
-  });
-  if (now - *ready_since_ < rank * mover_stagger ||
-      (proposed_at_ && now - *proposed_at_ < move_proposed_again))
+  if (!schedule_.is_turn(assigned, record, now))
     return std::nullopt;
   if (!row.dropping() && !target_has_answered(row, record, now))
     return std::nullopt;
-  proposed_at_ = now;
+  schedule_.proposed(now);
   if (!row.dropping())
     return change_for_plan(row, record, peers);
   wire::Change end;

@@ -5,7 +5,7 @@
 #include "actors/messages.pb.h"
 #include "runtime/replica/catch_up_rounds.hpp"
 #include "runtime/replica/peer_progress.hpp"
-#include "runtime/shards/replica_messages.hpp"
+#include "runtime/replica/proposal_schedule.hpp"
 
 #include <map>
 #include <optional>
@@ -15,8 +15,7 @@
 
 namespace quorate {
 
-/// Every member has one. The first reachable member acts at once and the others after a delay, so a move goes on
-/// when a member dies. Whether a change counts is decided where it is executed (`execute_change`).
+/// Every member has one. Whether a change counts is decided where it is executed (`execute_change`).
 /// Invariant: a node is added only after it has reported a saved assignment of this plan or a later one. Otherwise it could
 /// vote in the new epoch and then erase its replica because of an older row.
 /// Before it proposes a plan, every joining node and a majority of the new members must answer one round of probes. A
@@ -29,7 +28,7 @@ public:
     std::vector<node_id> to;
   };
 
-  explicit shard_mover(node_id self, boot_id boot = {}) : self_(self), boot_(boot) {}
+  explicit shard_mover(node_id self, boot_id boot = {}) : self_(self), boot_(boot), schedule_(self) {}
 
   /// Takes the assignment that a node has saved, and its answer to a probe, from its progress report.
   void heard(node_id from, const wire::Applied& msg);
@@ -58,8 +57,7 @@ private:
   std::map<node_id, std::uint64_t> assigned_;  ///< the newest plan that each node has saved
   std::uint64_t plan_ = 0;                     ///< that the fields below belong to
   std::map<node_id, catch_up_rounds> joiners_;
-  std::optional<time_point> ready_since_;
-  std::optional<time_point> proposed_at_;
+  proposal_schedule schedule_;
   std::optional<probe_round> round_;
   unsigned rounds_failed_ = 0;  ///< in a row
   std::optional<probe> unsent_;

@@ -3,12 +3,20 @@
 
 #include "runtime/access/view_with_rules.hpp"
 
+#include <algorithm>
+
 namespace quorate {
 
 namespace {
 
 /// The top two bits of a read's token if the feed waits for it. The other bits are watch_state::barrier.
 constexpr std::uint64_t feed_read = std::uint64_t{1} << 62;
+
+bool is_first_alive_member(const replica_view& group, time_point now) {
+  return std::ranges::none_of(group.peers.alive(now), [&](node_id node) {
+    return node < group.self() && is_member(group.state.record(), node);
+  });
+}
 
 }  // namespace
 
@@ -24,7 +32,8 @@ void state_watchers::notify(const replica_view& group, replica_out& o) {
   const auto serves = group.takes_commands();
   if (clock_ && (!serves || !clock_->beyond || next > *clock_->beyond)) {
     clock_.reset();
-    o.send_now(group.self(), clock_moved{serves ? group.state.view() : nullptr, next});
+    o.send_now(group.self(), clock_moved{serves ? group.state.view() : nullptr, next,
+                                         group.setup.shard && is_first_alive_member(group, o.now())});
   }
   if (!feed_) {
     if (!group.state.running())

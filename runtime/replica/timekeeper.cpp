@@ -90,6 +90,7 @@ void timekeeper::read_members(const store_view& state) {
   if (!epoch.ParseFromString(record_))
     return;
   level_ = epoch.level();
+  has_ended_ = epoch.ended();
   for (const auto& m : epoch.members())
     members_.push_back(node_id{m.id()});
   std::ranges::sort(members_);
@@ -112,7 +113,13 @@ void timekeeper::on(node_id, const clock_moved& msg, out& o) {
     return;
   }
   at_ = msg.at;
+  is_first_alive_ = msg.is_first_alive;
   read_members(*msg.view);
+  if (has_ended_) {
+    // Its commands would only be refused, and keep the shard awake.
+    clocks_.clear();
+    return;
+  }
   auto next = time_point::max();
   auto proposed = false;
   const machine_view state{msg.view};
@@ -161,7 +168,9 @@ time_point timekeeper::serve(seen& s, const store_view& state, out& o) {
   const auto longest = account_->longest_round_trip(members_);
   auto at = std::max(s.since, s.proposed) + std::max(s.pace.takeover_timeout(), 4 * longest) +
             std::max(every, 2 * longest) * *before_me;
-  if (s.clock.unfinished && *before_me == 0)
+  // Pruning has no keeper, so nothing else would let another member take over for good.
+  const auto stands_in = is_first_alive_ && s.clock.keeper == node_id{};
+  if (s.clock.unfinished && (*before_me == 0 || stands_in))
     at = s.proposed + unfinished;
   else if (*before_me == 0)
     at = s.pending ? s.proposed + std::max(s.pace.takeover_timeout(), 2 * s.pace.latency())

@@ -74,6 +74,8 @@ private:
   std::string record_;            ///< of the epoch, as the state has it
   std::vector<node_id> members_;  ///< in order
   std::uint32_t level_ = 0;       ///< the epoch's feature level
+  bool has_ended_ = false;        ///< the shard executes no more commands
+  bool is_first_alive_ = false;
   std::uint64_t commands_ = 0;
   log_index at_;
   bool asked_ = false;

@@ -63,6 +63,18 @@ public:
       editor.put(next);
     });
   }
+  /// Replaces the map by one with these rows, which need not form a keyspace that the map's commands could make.
+  void show_rows(const std::vector<shards::Shard>& rows) {
+    keyspace_entry keyspace;
+    keyspace.settings.set_name("users");
+    ++version_;
+    for (auto one : rows) {
+      one.set_version(version_);
+      keyspace.shards.push_back(std::make_shared<const shards::Shard>(std::move(one)));
+    }
+    map = std::make_shared<const shard_map>(shard_map::of(version_, {keyspace}));
+    show(map);
+  }
   [[nodiscard]] shard_row row(std::size_t shard = 0) const { return map->find("users")->shards.at(shard); }
   [[nodiscard]] group_id group(std::size_t shard = 0) const { return group_id{row(shard)->group()}; }
 
@@ -124,7 +136,152 @@ private:
   std::optional<reconciler> role_;
 };
 
+/// A stable row on nodes 1, 2 and 3, whose shard has the parity of its group.
+shards::Shard split_row(std::uint32_t group, std::uint32_t parent, std::uint32_t first_child = 0) {
+  shards::Shard row;
+  row.set_keyspace("users");
+  row.set_group(group);
+  row.set_shard(group % 2);
+  row.set_parent(parent);
+  row.set_first_child(first_child);
+  row.set_plan(1);
+  row.set_stable_plan(1);
+  const auto holders = nodes({1, 2, 3});
+  *row.mutable_holders() = {holders.begin(), holders.end()};
+  *row.mutable_first()->mutable_members() = row.holders();
+  return row;
+}
+
+shard_progress prepared_progress(std::uint32_t sealed_for = 0) {
+  shard_progress progress;
+  progress.plan = 1;
+  progress.member = progress.prepared = true;
+  progress.members = {node_id{1}, node_id{2}, node_id{3}};
+  progress.first_child = group_id{sealed_for};
+  progress.ended = sealed_for != 0;
+  return progress;
+}
+
+/// The groups that the last step has started, and whether each is to be cloned.
+using starts = std::map<std::uint32_t, bool>;
+starts starts_of(const fixture& f) {
+  starts all;
+  for (const auto& start : f.sent<start_shard>())
+    all.emplace(start.row->group(), start.from_parent);
+  return all;
+}
+
+std::set<std::uint32_t> seals_granted(const fixture& f) {
+  std::set<std::uint32_t> groups;
+  for (const auto& assigned : f.sent<shard_assignment>())
+    if (assigned.may_seal)
+      groups.insert(assigned.row->group());
+  return groups;
+}
+
 }  // namespace
+
+TEST_CASE("children wait for their parent's seal, also after a restart and over two generations") {
+  fixture f;
+  f.show_rows({split_row(1, 0, 10), split_row(10, 1, 20), split_row(11, 1), split_row(20, 10)});
+  CHECK(starts_of(f) == starts{{1, false}});
+  CHECK(f.sent<own_replicas>().at(0).opening == std::set{group_id{1}});
+  f.restart();
+  CHECK(starts_of(f) == starts{{1, false}});
+  f.deliver(prepared_progress(), group_id{1});
+  CHECK(starts_of(f).empty());
+  f.deliver(prepared_progress(10), group_id{1});
+  CHECK(starts_of(f) == starts{{10, true}, {11, true}});
+  f.deliver(prepared_progress(20), group_id{10});
+  CHECK(starts_of(f) == starts{{20, true}});
+}
+
+TEST_CASE("a child that has run starts at a boot without its parent's seal, and is not cloned again") {
+  fixture f;
+  f.show_rows({split_row(1, 0, 10), split_row(10, 1), split_row(11, 1)});
+  f.deliver(prepared_progress(10), group_id{1});
+  f.deliver(shard_progress{}, group_id{10});
+  f.restart();
+  CHECK(starts_of(f) == starts{{1, false}, {10, false}});
+}
+
+TEST_CASE("a child starts without state if the node has no parent, or is no first member") {
+  fixture f;
+  auto joined = split_row(11, 1);
+  joined.mutable_first()->mutable_members()->DeleteSubrange(0, 1);
+  f.show_rows({split_row(1, 0, 10), split_row(10, 1), joined, split_row(12, 2)});
+  CHECK(starts_of(f) == starts{{1, false}, {11, false}, {12, false}});
+
+  auto elsewhere = split_row(1, 0, 10);
+  elsewhere.mutable_holders()->DeleteSubrange(0, 1);
+  f.show_rows({elsewhere, split_row(10, 1), joined, split_row(12, 2)});
+  CHECK(starts_of(f) == starts{{10, false}});
+}
+
+TEST_CASE("a waiting child is released if its parent returns as a shard that does not split") {
+  fixture f;
+  f.show_rows({split_row(1, 0, 10), split_row(10, 1)});
+  f.show_rows({split_row(1, 0)});
+  CHECK(f.sent<erase_shard>().at(0).group == group_id{10});
+}
+
+TEST_CASE("two parents may seal at a time, and a turn lasts until the children have started") {
+  fixture f;
+  f.show_rows(
+      {split_row(1, 0, 10), split_row(2, 0, 12), split_row(3, 0, 14), split_row(10, 1), split_row(11, 1)});
+  for (const std::uint32_t group : {1U, 2U}) {
+    f.deliver(prepared_progress(), group_id{group});
+    CHECK(seals_granted(f) == std::set{group});
+  }
+  f.deliver(prepared_progress(), group_id{3});
+  CHECK(seals_granted(f).empty());
+  f.deliver(prepared_progress(10), group_id{1});
+  CHECK(seals_granted(f).empty());
+  f.deliver(shard_progress{}, group_id{10});
+  CHECK(seals_granted(f).empty());
+  f.deliver(shard_progress{}, group_id{11});
+  CHECK(seals_granted(f) == std::set{3U});
+}
+
+TEST_CASE("a parent without a reachable majority takes no turn") {
+  fixture f;
+  f.show_rows({split_row(1, 0, 10)});
+  health_changed health;
+  health.nodes[node_id{2}].reachable = health.nodes[node_id{3}].reachable = false;
+  f.deliver(health);
+  f.deliver(prepared_progress(), group_id{1});
+  CHECK(seals_granted(f).empty());
+  health.nodes[node_id{3}].reachable = true;
+  f.deliver(health);
+  CHECK(seals_granted(f) == std::set{1U});
+}
+
+TEST_CASE("a refused split, the end of pruning and a seal are reported") {
+  fixture f;
+  auto row = split_row(1, 0);
+  row.set_split_step(7);
+  row.set_pruning(true);
+  f.show_rows({row, split_row(2, 0, 10)});
+  auto progress = prepared_progress();
+  progress.split_step = 6;
+  progress.pruning = true;
+  f.deliver(progress, group_id{1});
+  CHECK(f.sent<shard_reports>().empty());
+
+  progress.split_step = 7;
+  progress.split_refusal = "no";
+  progress.prepared = progress.pruning = false;
+  f.deliver(progress, group_id{1});
+  const auto refused = f.sent<shard_reports>().at(0).reports.list(0);
+  CHECK(refused.split_step() == 7);
+  CHECK(refused.split_refusal() == "no");
+  CHECK(refused.pruned());
+
+  f.deliver(prepared_progress(10), group_id{2});
+  const auto sealed = f.sent<shard_reports>().at(0).reports.list(0);
+  CHECK(sealed.ended());
+  CHECK(sealed.first_child() == 10);
+}
 
 TEST_CASE("a replica starts after its assignment is saved, and after a restart without group 0") {
   fixture f;

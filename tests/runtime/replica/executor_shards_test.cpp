@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The executor and the reader as group 0, which has the shard map, and as a shard.
+#include "actors/shard_aware.hpp"
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/members/member_features.hpp"
 #include "runtime/replica/executor.hpp"
 #include "runtime/replica/reader.hpp"
 #include "runtime/shards/keyspace_status.hpp"
 #include "runtime/shards/scoped_machine.hpp"
+#include "runtime/shards/shard_ancestry.hpp"
+#include "runtime/state/machine_view.hpp"
 #include "tests/harness/core/lone_role.hpp"
 #include "tests/runtime/machines/tally_machine.hpp"
 #include "tests/runtime/shards/map_fixture.hpp"
@@ -106,6 +109,61 @@ wire::Epoch first_epoch_of_shard(const shards::Command& create = creation("users
   REQUIRE(m.run(create) == errc::ok);
   return m.row("users")->first();
 }
+
+/// Has the row "prepared" while it is. The rows "refuse" and "throw" keep it from preparing.
+class divisible_tally final : public tally, public shard_aware {
+public:
+  void apply(log_index index, std::span<const command_view> commands, machine_state& state,
+             std::vector<machine_answer>& answers) override {
+    if (std::ranges::any_of(commands, [](const command_view& c) { return c.body == "throw"; }))
+      throw std::runtime_error{"in apply"};
+    tally::apply(index, commands, state, answers);
+  }
+  void run_in_shard(std::uint32_t) override {}
+  [[nodiscard]] status prepare_split(machine_state& state) const override {
+    state.put("prepared", "1");
+    if (state.get("throw"))
+      throw std::runtime_error{"a text of this build"};
+    return state.get("refuse") ? status{failure{errc::precondition_failed, "row \xff"}} : std::nullopt;
+  }
+  void cancel_split(machine_state& state) const override { state.erase("prepared"); }
+};
+
+command split_command(wire::Change::Kind kind, std::uint64_t step, std::uint32_t first_child = 0) {
+  wire::Change change;
+  change.set_kind(kind);
+  change.set_plan(step);
+  change.set_first_child(first_child);
+  return change_of(change);
+}
+
+struct splitting_shard : running_group {
+  explicit splitting_shard(std::unique_ptr<state_machine> own = std::make_unique<divisible_tally>(),
+                           std::uint32_t level = shard_split_level)
+      : running_group(first_epoch_at(level), std::move(own)) {}
+  static wire::Epoch first_epoch_at(std::uint32_t level) {
+    auto first = first_epoch_of_shard();
+    first.set_level(level);
+    return first;
+  }
+  command count(std::string key, std::string body = "+") {
+    return count_command(session, number++, std::move(key), 0, std::move(body));
+  }
+  errc order(wire::Change::Kind kind, std::uint64_t step, std::uint32_t first_child = 0) {
+    return apply({split_command(kind, step, first_child)})[0].code;
+  }
+  [[nodiscard]] const wire::Split& split() const { return run.record().split(); }
+  [[nodiscard]] bool machine_is_prepared() const { return machine_view{state}.get("prepared").has_value(); }
+  [[nodiscard]] std::map<std::string, std::string> rows_for_children() const {
+    std::map<std::string, std::string> rows;
+    for (const auto prefix :
+         {store_keys::machine, store_keys::idempotent, store_keys::idempotent_order, store_keys::epoch})
+      state.scan(prefix, store_keys::end_of(prefix), [&](std::string_view key, std::string_view value) {
+        return rows.emplace(key, value).second;
+      });
+    return rows;
+  }
+};
 
 }  // namespace
 
@@ -230,6 +288,89 @@ TEST_CASE("a shard executes nothing behind its end mark, but repeats earlier res
   CHECK(g.apply({keyed})[0].body.view() == "x=1");
   CHECK(g.read(false, true).code == errc::no_such_keyspace);
   CHECK(g.read(false, false).body.view() == "1");
+}
+
+TEST_CASE("the steps of a split count only in ascending order, and a seal only for the prepared one") {
+  splitting_shard g;
+  CHECK(g.order(wire::Change::SEAL, 0, 20) == errc::epoch_changed);
+  CHECK(g.order(wire::Change::PREPARE_SPLIT, 5) == errc::ok);
+  CHECK(g.machine_is_prepared());
+  CHECK(g.order(wire::Change::CANCEL_SPLIT, 5) == errc::epoch_changed);
+  CHECK(g.order(wire::Change::CANCEL_SPLIT, 6) == errc::ok);
+  CHECK(!g.machine_is_prepared());
+  CHECK(g.order(wire::Change::PREPARE_SPLIT, 5) == errc::epoch_changed);
+  CHECK(g.order(wire::Change::SEAL, 6, 20) == errc::epoch_changed);
+  CHECK(g.order(wire::Change::PREPARE_SPLIT, 7) == errc::ok);
+  CHECK(g.order(wire::Change::SEAL, 5, 20) == errc::epoch_changed);
+  CHECK(g.order(wire::Change::SEAL, 7) == errc::invalid_command);
+  CHECK(g.order(wire::Change::SEAL, 7, 20) == errc::ok);
+  CHECK(g.run.record().ended());
+  CHECK(g.split().first_child() == 20);
+  CHECK(g.split().sealed_at() == g.run.point().next.value);
+}
+
+TEST_CASE("a shard does not split below the feature level, or after a drop") {
+  splitting_shard old{std::make_unique<divisible_tally>(), shard_split_level - 1};
+  CHECK(old.order(wire::Change::PREPARE_SPLIT, 5) == errc::invalid_command);
+  splitting_shard dropped;
+  REQUIRE(dropped.order(wire::Change::PREPARE_SPLIT, 5) == errc::ok);
+  REQUIRE(dropped.order(wire::Change::END, 0) == errc::ok);
+  CHECK(dropped.order(wire::Change::SEAL, 5, 20) == errc::no_such_keyspace);
+}
+
+TEST_CASE("a machine that refuses a split sees the batch's earlier commands, and stays unprepared") {
+  splitting_shard g;
+  REQUIRE(g.order(wire::Change::PREPARE_SPLIT, 5) == errc::ok);
+  SUBCASE("by a failure") {
+    g.apply({g.count("refuse"), split_command(wire::Change::PREPARE_SPLIT, 6)});
+    CHECK(g.split().refusal() == "row ?");
+  }
+  SUBCASE("by an exception") {
+    g.apply({g.count("throw"), split_command(wire::Change::PREPARE_SPLIT, 6)});
+    CHECK(g.split().refusal() == "its state machine threw an exception in prepare_split");
+  }
+  REQUIRE(!g.run.load());
+  CHECK(g.split().step() == 6);
+  CHECK(!g.split().prepared());
+  CHECK(!g.machine_is_prepared());
+}
+
+TEST_CASE("a machine without the hooks refuses a split") {
+  splitting_shard g{std::make_unique<tally>()};
+  REQUIRE(g.order(wire::Change::PREPARE_SPLIT, 5) == errc::ok);
+  CHECK(!g.split().prepared());
+  CHECK(g.split().refusal().find("check_split") != std::string::npos);
+}
+
+TEST_CASE("a later exception in the batch does not undo the preparation of a split") {
+  splitting_shard g;
+  const auto out =
+      g.apply({split_command(wire::Change::PREPARE_SPLIT, 5), g.count("x", "throw"), g.count("x")});
+  CHECK(out[1].code == errc::invalid_command);
+  CHECK(out[2].body.view() == "x=1");
+  CHECK(g.machine_is_prepared());
+}
+
+TEST_CASE("a sealed shard answers repeats, and changes nothing that its children inherit") {
+  splitting_shard g;
+  REQUIRE(g.order(wire::Change::PREPARE_SPLIT, 5) == errc::ok);
+  auto before = g.count("x");
+  before.idempotency = "before";
+  auto after = g.count("x");
+  after.idempotency = "after";
+  const auto out = g.apply({before, split_command(wire::Change::SEAL, 5, 20), after});
+  CHECK(out[0].body.view() == "x=1");
+  CHECK(out[2].code == errc::no_such_keyspace);
+
+  const auto sealed = g.rows_for_children();
+  auto tick = count_command(no_session, 0, "x");
+  tick.kind = command_kind::node;
+  CHECK(g.apply({before, tick, g.count("y")})[0].body.view() == "x=1");
+  for (const auto kind : {wire::Change::RECONFIGURE, wire::Change::END, wire::Change::PREPARE_SPLIT,
+                          wire::Change::CANCEL_SPLIT, wire::Change::SEAL})
+    CHECK(g.order(kind, kind == wire::Change::SEAL ? 5 : 99, 30) == errc::no_such_keyspace);
+  CHECK(g.rows_for_children() == sealed);
+  CHECK(g.read(false, true).code == errc::no_such_keyspace);
 }
 
 TEST_CASE("a shard enables the program features of its keyspace") {

@@ -79,6 +79,13 @@ TEST_CASE("a node is added once it has caught up and saved this plan's assignmen
   CHECK(!behind.next());
 }
 
+TEST_CASE("a sealed shard follows no plan") {
+  move m;
+  m.hear(4, 100, 7);
+  m.record.mutable_split()->set_first_child(20);
+  CHECK(!m.next());
+}
+
 TEST_CASE("the second member proposes later, or at once if the first is unreachable") {
   move m{2};
   m.hear(4, 100, 7);
