@@ -229,15 +229,18 @@ struct executor::open_batch {
   batch_runner runner;
 };
 
-void executor::run_split_step(open_batch& batch, wire::Split& split) {
+void executor::run_split_step(open_batch& batch, const command_view& c, wire::Split& split) {
   static const unaware_of_shards fallback;
   const auto* own = dynamic_cast<const shard_aware*>(&machine_);
   const shard_aware& hooks = own != nullptr ? *own : fallback;
   if (split.prepared()) {
+    wire::Change change;
+    const auto is_forced = change.ParseFromString(std::string{c.body}) && change.force_split();
     // The text of an exception may differ between builds, and the record must not.
     status refusal = failure{errc::invalid_command, "its state machine threw an exception in prepare_split"};
     if (batch.runner.run_hook(batch.fresh, record_.level(), [&](machine_state& state) {
-          refusal = hooks.prepare_split(state);
+          auto obstacle = is_forced ? std::nullopt : hooks.check_clients_for_split(state);
+          refusal = obstacle ? std::move(obstacle) : hooks.prepare_split(state);
           return !refusal;
         }))
       return;
@@ -272,7 +275,7 @@ outcome executor::change_cluster(open_batch& batch, const command_view& c) {
       access_ = std::move(rules);
     }
     if (result.record->split().step() != record_.split().step())
-      run_split_step(batch, *result.record->mutable_split());
+      run_split_step(batch, c, *result.record->mutable_split());
     record_ = std::move(*result.record);
     ++record_version_;
     writes.put(std::string{store_keys::epoch}, record_.SerializeAsString());
@@ -436,6 +439,7 @@ outcome executor::take_cut_command(const command_view& c, log_index index) {
   if (record_.level() < cuts::level || !step.ParseFromString(std::string{c.body}))
     return {c.id, errc::invalid_command, {}};
   cut_.set_group(group_.value);
+  cut_.set_has_children(record_.split().first_child() != 0);
   cuts::execute(cut_, cut_commands_.emplace_back(std::move(step)), index);
   return {c.id, errc::ok, payload{cut_.SerializeAsString()}};
 }

@@ -69,11 +69,6 @@ void replica::recover(const journal_view& saved) {
     count_members();
     return;
   }
-  // A child's row only has a hint. Its first record is in the store, and is derived from the parent's seal.
-  if (shard_ && setup_.shard->row->parent() != 0 && next() > log_index{0} && epoch() == setup_.epoch) {
-    epochs_ = epoch_lifecycle{setup_.self, newest()};
-    epochs_.bar_below(setup_.shard->retired_below);
-  }
   quarantine_.recover(saved);
   // The first results of a quarantined state are known to be wrong.
   log_.recover(saved, setup_, state_.idle(), setup_.checks_replay && !quarantine_.active());

@@ -7,11 +7,13 @@ namespace quorate {
 
 namespace {
 
-wire::Change split_change_of(wire::Change::Kind kind, std::uint64_t step, std::uint32_t first_child = 0) {
+wire::Change split_change_of(wire::Change::Kind kind, std::uint64_t step, const shards::Shard& row) {
   wire::Change change;
   change.set_kind(kind);
   change.set_plan(step);
-  change.set_first_child(first_child);
+  change.set_first_child(row.first_child());
+  // A parent's split can no longer be cancelled.
+  change.set_force_split(row.split_forced() || is_parent(row));
   return change;
 }
 
@@ -24,18 +26,18 @@ std::optional<wire::Change> due_split_change(const shard_assignment& assigned, c
   if (record.level() < shard_split_level || record.ended() || row.dropping() || row.lost() || row.plan() == 0)
     return std::nullopt;
   if (row.split_step() > split.step())
-    return split_change_of(wire::Change::PREPARE_SPLIT, row.split_step());
+    return split_change_of(wire::Change::PREPARE_SPLIT, row.split_step(), row);
   if (!is_parent(row)) {
     if (row.split_step() == 0 && split.prepared() && row.version() > split.step())
-      return split_change_of(wire::Change::CANCEL_SPLIT, row.version());
+      return split_change_of(wire::Change::CANCEL_SPLIT, row.version(), row);
     return std::nullopt;
   }
   // The children's first epoch has the members of the row's plan.
   if (split.prepared() && assigned.may_seal && row.plan() == record.plan())
-    return split_change_of(wire::Change::SEAL, split.step(), row.first_child());
+    return split_change_of(wire::Change::SEAL, split.step(), row);
   // A recovered group 0 has had the split cancelled before it learned of the doubling.
   if (!split.prepared() && split.refusal().empty() && row.version() > split.step())
-    return split_change_of(wire::Change::PREPARE_SPLIT, row.version());
+    return split_change_of(wire::Change::PREPARE_SPLIT, row.version(), row);
   return std::nullopt;
 }
 

@@ -2,6 +2,7 @@
 #include "runtime/replica/state_watchers.hpp"
 
 #include "runtime/access/view_with_rules.hpp"
+#include "runtime/shards/shard_count.hpp"
 
 #include <algorithm>
 
@@ -16,6 +17,13 @@ bool is_first_alive_member(const replica_view& group, time_point now) {
   return std::ranges::none_of(group.peers.alive(now), [&](node_id node) {
     return node < group.self() && is_member(group.state.record(), node);
   });
+}
+
+/// Ends the streams of a sealed parent. Their routers continue them in the children.
+std::optional<state_moved> end_of_streams_at_seal(const replica_view& group) {
+  if (group.state.record().split().first_child() == 0)
+    return std::nullopt;
+  return state_moved{nullptr, group.next(), errc::moved, payload{std::string{shard_was_split}}};
 }
 
 }  // namespace
@@ -44,6 +52,8 @@ void state_watchers::notify(const replica_view& group, replica_out& o) {
   news.at = next;
   if (group.quarantine.active())
     news = {nullptr, next, errc::state_differs, payload{group.quarantine.reason()}};
+  else if (auto sealed = end_of_streams_at_seal(group))
+    news = std::move(*sealed);
   else if (!group.takes_reads())
     news = {nullptr, next, errc::moved, group.why_moved()};
   else if (currency_.stale() && (feed_->beyond || !currency_.may_wait(o.now())))
@@ -70,6 +80,10 @@ bool state_watchers::complete(token id, const replica_view& group, replica_out& 
   if (id.value / feed_read != 1)
     return false;
   ENSURE(!group.quarantine.active(), "the feed's read has outlasted the start of a quarantine");
+  if (auto sealed = end_of_streams_at_seal(group)) {
+    o.send_now(group.self(), std::move(*sealed));
+    return true;
+  }
   auto view = with_rules(group.state.view(), group.state.rules());
   o.send_now(
       group.self(),

@@ -126,6 +126,9 @@ public:
       throw std::runtime_error{"a text of this build"};
     return state.get("refuse") ? status{failure{errc::precondition_failed, "row \xff"}} : std::nullopt;
   }
+  [[nodiscard]] status check_clients_for_split(const store_view& state) const override {
+    return state.get("old client") ? status{failure{errc::precondition_failed, "upgrade"}} : std::nullopt;
+  }
   void cancel_split(machine_state& state) const override { state.erase("prepared"); }
 };
 
@@ -333,6 +336,18 @@ TEST_CASE("a machine that refuses a split sees the batch's earlier commands, and
   CHECK(g.split().step() == 6);
   CHECK(!g.split().prepared());
   CHECK(!g.machine_is_prepared());
+}
+
+TEST_CASE("only a forced split overrides a client that it would stop") {
+  splitting_shard g;
+  g.apply({g.count("old client"), split_command(wire::Change::PREPARE_SPLIT, 5)});
+  CHECK(g.split().refusal() == "upgrade");
+  wire::Change forced;
+  forced.set_kind(wire::Change::PREPARE_SPLIT);
+  forced.set_plan(6);
+  forced.set_force_split(true);
+  g.apply({change_of(forced)});
+  CHECK(g.split().prepared());
 }
 
 TEST_CASE("a machine without the hooks refuses a split") {
