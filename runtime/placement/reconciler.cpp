@@ -7,6 +7,7 @@
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/placement/saved_assignments.hpp"
 #include "runtime/shards/map_claims.hpp"
+#include "runtime/shards/shard_ancestry.hpp"
 #include "runtime/shards/shard_room.hpp"
 
 #include <algorithm>
@@ -31,9 +32,12 @@ std::string replica_label(const shards::Shard& row) {
   return "shard " + std::to_string(row.shard()) + " of keyspace " + row.keyspace();
 }
 
+bool has_sealed(const std::optional<shard_progress>& progress) {
+  return progress && progress->first_child != group_id{0};
+}
+
 bool is_sealed_for(const std::optional<shard_progress>& parent, const shards::Shard& child) {
-  return parent && parent->first_child != group_id{0} &&
-         parent->first_child.value + child.shard() % 2 == child.group();
+  return has_sealed(parent) && parent->first_child.value + child.shard() % 2 == child.group();
 }
 
 }  // namespace
@@ -90,7 +94,7 @@ void reconciler::on(node_id, const shard_progress& msg, out& o) {
   if (progress == msg)
     return publish_replicas(o);
   progress = msg;
-  if (msg.first_child != group_id{0})
+  if (has_sealed(progress))
     launch_replicas(o);
   // From now on a boot starts it whatever has become of its parent, which may have crashed back before the seal.
   if (held->second.saved.from_parent()) {
@@ -147,6 +151,10 @@ void reconciler::follow_map(out& o) {
       ++one;
     }
   }
+  // A waiting child may depend on a parent that the loop has released after it.
+  for (auto& [group, held] : holdings_)
+    if (held.row && !held.launched)
+      release(group, held, o);
   launch_replicas(o);
   update_replicas(o);
   update_peers(o);
@@ -157,18 +165,22 @@ void reconciler::follow_map(out& o) {
 
 void reconciler::hold(const shard_row& row, out& o) {
   const group_id group{row->group()};
-  // A lost row may list a node that has voted and then erased its replica.
-  if (const auto known = holdings_.find(group);
-      row->lost() && (known == holdings_.end() || !known->second.row))
+  const auto runs = [&](group_id id) {
+    const auto known = holdings_.find(id);
+    return known != holdings_.end() && known->second.row;
+  };
+  const auto is_new_child =
+      !holdings_.contains(group) && row->parent() != 0 && is_member(row->first(), setup_.self);
+  // A lost row may list a node that has voted and then erased its replica. That leaves a tombstone, which a new child lacks.
+  if (row->lost() && !runs(group) && !(is_new_child && runs(group_id{row->parent()})))
     return;
-  const auto is_new = !holdings_.contains(group);
   auto& held = holdings_[group];
   if (held.saved.phase() == shards::Assignment::ERASING)
     return;
   if (held.row && held.saved.history() == cluster_.map->history() && held.row->version() >= row->version())
     return;
-  if (is_new)
-    held.saved.set_from_parent(row->parent() != 0 && is_member(row->first(), setup_.self));
+  if (is_new_child)
+    held.saved.set_from_parent(true);
   if (!held.row) {
     o.note(severity::debug, "starting a replica of " + replica_label(*row));
     held.saved.set_retired_below(std::max(held.saved.retired_below(), row->votes_from()));
@@ -189,7 +201,9 @@ void reconciler::release(group_id group, holding& held, out& o) {
       row && !row->lost() && (!foreign || row->votes_from() > 0) && !is_holder(*row, setup_.self);
   if (!left && !map.was_removed(group) && !is_abandoned(held))
     return;
-  const auto set_aside = map.was_replaced(group) || (!left && (foreign || held.row->lost()));
+  // The children of a sealed parent have its data.
+  const auto set_aside =
+      map.was_replaced(group) || (!left && !has_sealed(held.progress) && (foreign || held.row->lost()));
   o.note(severity::info, (set_aside ? "setting aside the replica of " : "erasing the replica of ") +
                              replica_label(*held.row));
   auto tombstone = held.saved;
@@ -232,9 +246,8 @@ const reconciler::holding* reconciler::source_of(const holding& child) const {
 bool reconciler::is_abandoned(const holding& child) const {
   if (child.launched || cluster_.map->find(group_id{child.row->group()}))
     return false;
-  // A row that is not lost has been confirmed by a plan, which a sealed shard would have refused.
-  const auto parent = cluster_.map->find(group_id{child.row->parent()});
-  return parent && !parent->lost() && parent->first_child() + child.row->shard() % 2 != child.row->group();
+  const auto* parent = source_of(child);
+  return parent == nullptr || (has_sealed(parent->progress) && !is_sealed_for(parent->progress, *child.row));
 }
 
 void reconciler::launch_replicas(out& o) {
@@ -252,7 +265,7 @@ void reconciler::launch_replicas(out& o) {
 
 bool reconciler::is_ready_to_seal(const holding& held) const {
   if (!held.progress || !is_parent(*held.row) || held.row->dropping() || held.row->lost() ||
-      held.pause.paused())
+      !is_stable(*held.row) || held.pause.paused())
     return false;
   const auto& progress = *held.progress;
   if (!progress.member || !progress.prepared || progress.ended || progress.plan != held.row->plan() ||
@@ -265,7 +278,7 @@ bool reconciler::is_ready_to_seal(const holding& held) const {
 }
 
 bool reconciler::is_being_cloned(const holding& held) const {
-  if (!held.progress || held.progress->first_child == group_id{0})
+  if (!has_sealed(held.progress))
     return false;
   const auto is_starting = [&](std::uint32_t group) {
     const auto child = holdings_.find(group_id{group});
@@ -440,9 +453,14 @@ void reconciler::publish_view(out& o) const {
 // --- reports -------------------------------------------------------------------------------------
 
 std::optional<shards::Report> reconciler::claim_of(const holding& held) const {
-  if (!held.progress || !map_is_current() || held.row->dropping() ||
-      (held.progress->ended && held.progress->first_child == group_id{0}) ||
-      (held.saved.history() == cluster_.map->history() && !held.row->lost()))
+  if (!held.progress || !map_is_current() || held.row->dropping())
+    return std::nullopt;
+  const auto has_outlived = held.saved.history() != cluster_.map->history() || held.row->lost();
+  // A child that cannot vote in its first epoch may have no state.
+  const auto is_empty_child =
+      held.row->parent() != 0 && !held.progress->member && held.progress->epoch.value <= first_epoch_of_child;
+  // A member with a row of the lost history can order a seal even after the shard has been taken back.
+  if (!has_sealed(held.progress) && (!has_outlived || held.progress->ended || is_empty_child))
     return std::nullopt;
   shards::Report report;
   report.set_group(held.row->group());
@@ -457,6 +475,17 @@ std::optional<shards::Report> reconciler::claim_of(const holding& held) const {
                                                               : std::nullopt;
 }
 
+bool reconciler::has_split_answer(const holding& held) const {
+  const auto& row = *held.row;
+  if (!held.progress || row.split_step() == 0 || row.split_step() != held.progress->split_step ||
+      row.prepared() || row.ended() || row.dropping() || row.lost())
+    return false;
+  // A parent keeps its step after a refusal.
+  const auto* keyspace = cluster_.map->find(row.keyspace());
+  return !is_parent(row) || held.progress->prepared ||
+         (keyspace != nullptr && keyspace->settings.split_refusal().empty());
+}
+
 std::optional<shards::Report> reconciler::report_of(const holding& held) const {
   if (auto claim = claim_of(held))
     return claim;
@@ -467,8 +496,7 @@ std::optional<shards::Report> reconciler::report_of(const holding& held) const {
   const auto& progress = *held.progress;
   const auto finished = !row.dropping() && !is_stable(row) && progress.closed && progress.plan == row.plan();
   const auto ended = progress.ended && !row.ended();
-  const auto answered = row.split_step() != 0 && row.split_step() == progress.split_step && !row.prepared() &&
-                        !is_parent(row) && !row.dropping() && !row.lost();
+  const auto answered = has_split_answer(held);
   const auto pruned = row.pruning() && !progress.pruning && !row.dropping() && !row.lost();
   if (!finished && !ended && !answered && !pruned)
     return std::nullopt;

@@ -74,7 +74,7 @@ private:
   void save_floor(out& o);
   /// The parent's replica on this node, if this child is still to be cloned from it.
   [[nodiscard]] const holding* source_of(const holding& child) const;
-  /// Whether the map has taken back a waiting child's parent as a shard that does not split.
+  /// Whether a child of a lost history waits in vain: the map does not know it, and its parent is gone or has other children.
   [[nodiscard]] bool is_abandoned(const holding& child) const;
   /// Starts the replicas that are not running, except for children whose parent is not sealed here yet.
   void launch_replicas(out& o);
@@ -96,6 +96,8 @@ private:
   void publish_view(out& o) const;
   /// Set if the replica has outlived a recovery of group 0, and the map has yet to learn of it (map_claims.hpp).
   [[nodiscard]] std::optional<shards::Report> claim_of(const holding& held) const;
+  /// Whether the map has yet to learn how the replica has answered the request to prepare a split.
+  [[nodiscard]] bool has_split_answer(const holding& held) const;
   [[nodiscard]] std::optional<shards::Report> report_of(const holding& held) const;
   /// Sends the reports of `only`, or of all groups, and keeps the timer running while there are any.
   void report(std::optional<group_id> only, out& o);

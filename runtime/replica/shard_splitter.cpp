@@ -33,11 +33,9 @@ std::optional<wire::Change> due_split_change(const shard_assignment& assigned, c
     return std::nullopt;
   }
   // The children's first epoch has the members of the row's plan.
-  if (split.prepared() && assigned.may_seal && row.plan() == record.plan())
+  if (split.prepared() && split.step() == row.split_step() && assigned.may_seal &&
+      row.plan() == record.plan())
     return split_change_of(wire::Change::SEAL, split.step(), row);
-  // A recovered group 0 has had the split cancelled before it learned of the doubling.
-  if (!split.prepared() && split.refusal().empty() && row.version() > split.step())
-    return split_change_of(wire::Change::PREPARE_SPLIT, row.version(), row);
   return std::nullopt;
 }
 

@@ -218,11 +218,26 @@ TEST_CASE("a child starts without state if the node has no parent, or is no firs
   CHECK(starts_of(f) == starts{{10, false}});
 }
 
-TEST_CASE("a waiting child is released if its parent returns as a shard that does not split") {
+TEST_CASE("a waiting child that the map has lost is released once its parent has other children") {
   fixture f;
   f.show_rows({split_row(1, 0, 10), split_row(10, 1)});
   f.show_rows({split_row(1, 0)});
+  CHECK(f.sent<erase_shard>().empty());
+  f.deliver(prepared_progress(30), group_id{1});
+  CHECK(starts_of(f).empty());
+  f.show_rows({split_row(1, 0, 30)});
   CHECK(f.sent<erase_shard>().at(0).group == group_id{10});
+}
+
+TEST_CASE("a lost child is cloned only on a node that runs its parent") {
+  fixture f;
+  f.show_rows({split_row(1, 0)});
+  f.deliver(prepared_progress(10), group_id{1});
+  std::vector rows{split_row(1, 0, 10), split_row(10, 1), split_row(12, 2)};
+  for (auto& row : rows)
+    row.set_lost(true);
+  f.show_rows(rows);
+  CHECK(starts_of(f) == starts{{10, true}});
 }
 
 TEST_CASE("two parents may seal at a time, and a turn lasts until the children have started") {

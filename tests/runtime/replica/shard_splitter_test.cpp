@@ -99,10 +99,10 @@ TEST_CASE("a seal waits for its turn and for a flush, but not for a slow disk") 
   CHECK(m.next() == "SEAL 7");
 }
 
-TEST_CASE("a parent whose split was cancelled in a recovery prepares again") {
+TEST_CASE("a parent that gets a new step after a recovery prepares before it seals") {
   split_member m;
   m.become_parent();
-  m.execute(8, false);
+  m.row->set_split_step(9);
   CHECK(m.next() == "PREPARE_SPLIT 9");
   m.execute(9, true);
   m.state.flush();
