@@ -12,8 +12,7 @@ wire::Change split_change_of(wire::Change::Kind kind, std::uint64_t step, const 
   change.set_kind(kind);
   change.set_plan(step);
   change.set_first_child(row.first_child());
-  // A parent's split can no longer be cancelled.
-  change.set_force_split(row.split_forced() || is_parent(row));
+  change.set_force_split(row.split_forced());
   return change;
 }
 
