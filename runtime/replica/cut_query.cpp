@@ -35,7 +35,7 @@ client_request page_query::request_for(const shard_row& row) const {
   request.from_node = row != nullptr;
   request.about_keyspaces = row == nullptr;
   if (row)
-    request.shards = {row->keyspace(), shard_selector::scope::shard, row->shard()};
+    request.shards = {row->keyspace(), shard_selector::scope::shard, row->shard(), {}, row->shards()};
   return request;
 }
 

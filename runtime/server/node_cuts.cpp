@@ -13,6 +13,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include <algorithm>
 #include <mutex>
 
 namespace quorate {
@@ -20,6 +21,8 @@ namespace quorate {
 namespace {
 
 constexpr int cut_attempts_max = 3;
+/// Each seal of a parent can spoil an attempt.
+constexpr int cut_attempts_in_split_max = 30;
 
 /// Responds with the error, and returns false, if the cluster cannot take cuts.
 bool supports_cuts(const shared_view& view, const cut_backend::reply_handler& done) {
@@ -50,7 +53,17 @@ private:
   void begin_attempt() {
     map_ = node_.view()->map;
     // A slow cluster gets more time, but paused writes stay within their default timeout.
-    cut_ = std::make_unique<cuts::coordinator>(*map_, keyspace_, std::chrono::seconds{++attempt_}, allowed_);
+    const std::chrono::seconds hold_max{std::min(++attempt_, cut_attempts_max)};
+    cut_ = std::make_unique<cuts::coordinator>(*map_, keyspace_, hold_max, allowed_);
+  }
+
+  [[nodiscard]] int attempts_max() const {
+    const auto splits = [this](const shard_map& map) {
+      return std::ranges::any_of(map.keyspaces(), [&](const auto& one) {
+        return (keyspace_.empty() || one.first == keyspace_) && map.is_splitting(one.second);
+      });
+    };
+    return splits(*map_) || splits(*node_.view()->map) ? cut_attempts_in_split_max : cut_attempts_max;
   }
 
   void on_reply(int attempt, const client_reply& reply) {
@@ -67,7 +80,7 @@ private:
       if (!failed)
         return done_({{}, errc::ok, payload{description()}});
       const auto passes = failed->code == errc::epoch_changed;
-      if (!passes || attempt_ == cut_attempts_max || clock::now() >= deadline_)
+      if (!passes || attempt_ >= attempts_max() || clock::now() >= deadline_)
         return done_({{},
                       passes ? errc::no_quorum : failed->code,
                       payload{"No consistent cut was taken: " + failed->message}});
@@ -90,6 +103,21 @@ private:
     node_.submit(std::move(requests), std::bind_front(&cut_request::on_reply, shared_from_this(), attempt_));
   }
 
+  void describe_shard(const shards::Shard& row, const cuts::coordinator::part& source,
+                      nlohmann::ordered_json& keyspaces) const {
+    if (const auto& settings = map_->find(row.keyspace())->settings; row.shard() == 0)
+      keyspaces.push_back({{"name", settings.name()},
+                           {"id", hexadecimal(identity_of(settings))},
+                           {"machine", settings.machine()},
+                           {"replicas", settings.replicas()}});
+    auto& list = keyspaces.back()["shards"];
+    list.push_back({{"group", row.group()}, {"index", source.state.next()}});
+    if (!source.missing.empty())
+      list.back().update({{"missing", source.missing}, {"gap", source.is_gap}});
+    else if (!source.children.empty())
+      list.back()["parent"] = source.row->group();
+  }
+
   [[nodiscard]] std::string description() const {
     nlohmann::ordered_json out{
         {"status", "success"},
@@ -98,19 +126,13 @@ private:
         {"taken_ms", node_.calendar_ms()},
         {"paused_ms", std::chrono::ceil<std::chrono::milliseconds>(clock::now() - held_at_).count()}};
     auto keyspaces = nlohmann::ordered_json::array();
-    for (const auto& [row, state, missing, is_gap] : cut_->parts()) {
-      if (!row) {
-        out["index"] = state.next();
-        continue;
-      }
-      if (const auto& settings = map_->find(row->keyspace())->settings; row->shard() == 0)
-        keyspaces.push_back({{"name", settings.name()},
-                             {"id", hexadecimal(identity_of(settings))},
-                             {"machine", settings.machine()},
-                             {"replicas", settings.replicas()}});
-      keyspaces.back()["shards"].push_back({{"group", row->group()}, {"index", state.next()}});
-      if (!missing.empty())
-        keyspaces.back()["shards"].back().update({{"missing", missing}, {"gap", is_gap}});
+    for (const auto& part : cut_->parts()) {
+      if (!part.row)
+        out["index"] = part.state.next();
+      else if (part.children.empty())
+        describe_shard(*part.row, part, keyspaces);
+      for (const auto& child : part.children)
+        describe_shard(*child, part, keyspaces);
     }
     out["keyspaces"] = std::move(keyspaces);
     return out.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
@@ -173,8 +195,10 @@ void node_cuts::broadcast(const cuts::Command& command, duration timeout, reply_
   if (!supports_cuts(view, done))
     return;
   std::vector requests{cuts::request_for(nullptr, command)};
-  for (const auto& row : view->map->rows())
-    requests.emplace_back(cuts::request_for(row, command)).id = token{row->group()};
+  // A parent keeps the views that it took before its seal.
+  for (const auto* rows : {&view->map->rows(), &view->map->parents()})
+    for (const auto& row : *rows)
+      requests.emplace_back(cuts::request_for(row, command)).id = token{row->group()};
   for (auto& request : requests)
     request.timeout = timeout;
   parts_.submit(std::move(requests), [id = command.id(), done = std::move(done)](const client_reply& reply) {
@@ -224,8 +248,10 @@ std::variant<std::string, failure> node_cuts::first_page(std::uint64_t id, const
   if (row) {
     const auto map = parts_.view()->map;
     if (!map->find(group_id{row->group()}))
-      return failure{errc::compacted, "the shard has been dropped or restored; take a new cut"};
-    head.set_keyspace_id(identity_of(map->find(row->keyspace())->settings));
+      return failure{errc::compacted, "the shard has been dropped, split or restored; take a new cut"};
+    const auto& settings = map->find(row->keyspace())->settings;
+    head.set_keyspace_id(identity_of(settings));
+    head.set_auto_shards(settings.auto_shards());
   }
   if (!(row ? describe_shard_backup(parts_.storage, *row, state.view(), head)
             : describe_backup(parts_.storage, parts_.machine, state.view(), head)))

@@ -13,9 +13,12 @@ namespace quorate::cuts {
 namespace {
 
 std::string name_of_group(const shard_row& row) {
-  return row ? "shard " + std::to_string(row->shard()) + " of the keyspace " +
-                   quorate::quoted(row->keyspace())
-             : "the data outside keyspaces";
+  if (!row)
+    return "the data outside keyspaces";
+  const auto name = is_parent(*row) ? "the parent of shards " + std::to_string(2 * row->shard()) + " and " +
+                                          std::to_string(2 * row->shard() + 1)
+                                    : "shard " + std::to_string(row->shard());
+  return name + " of the keyspace " + quorate::quoted(row->keyspace());
 }
 
 status check_can_be_cut(const shard_row& row) {
@@ -46,7 +49,7 @@ client_request request_for(const shard_row& row, const Command& command) {
   request.body = payload{command.SerializeAsString()};
   request.from_node = request.about_cut = request.frees_space = true;
   if (row)
-    request.shards = {row->keyspace(), shard_selector::scope::shard, row->shard()};
+    request.shards = {row->keyspace(), shard_selector::scope::shard, row->shard(), {}, row->shards()};
   return request;
 }
 
@@ -57,28 +60,50 @@ coordinator::coordinator(const shard_map& map, std::string_view keyspace, std::c
          "the cut of one keyspace could be left without a group");
   if (keyspace.empty())
     parts_.push_back({nullptr});
-  for (const auto& [name, entry] : map.keyspaces()) {
-    if (!keyspace.empty() && name != keyspace)
-      continue;
-    const auto is_unused = entry.settings.dropping() || has_never_served(entry);
-    for (const auto& row : entry.shards) {
-      auto& group = parts_.emplace_back(part{row});
-      auto obstacle = check_can_be_cut(row);
-      if (!obstacle)
-        continue;
-      const auto was_not_reached = entry.settings.restored_from() != 0 && is_placeholder(*row);
-      group.is_gap = !is_unused && !was_not_reached;
-      group.missing = row->dropping()                         ? "it is being dropped"
-                      : row->upload() != 0 || was_not_reached ? "its restore is unfinished"
-                                                              : "it has no data";
-      if (!failed_ && allowed < (group.is_gap ? omissions::unavailable : omissions::unused))
-        failed_ = std::move(obstacle);
-    }
-  }
+  for (const auto& [name, entry] : map.keyspaces())
+    if (keyspace.empty() || name == keyspace)
+      add_keyspace(map, entry);
   if (parts_.empty())
     failed_ = failure{errc::no_such_keyspace, "there is no keyspace " + quorate::quoted(keyspace)};
   if (!failed_)
     begin_round(Command::PROBE);
+}
+
+void coordinator::add_keyspace(const shard_map& map, const keyspace_entry& keyspace) {
+  const auto is_unused = keyspace.settings.dropping() || has_never_served(keyspace);
+  for (const auto& shard : keyspace.shards) {
+    const auto row = shard->dropping() ? shard : source_of(map, shard);
+    if (parts_.empty() || parts_.back().row != row)
+      parts_.push_back({row});
+    auto& group = parts_.back();
+    if (row != shard)
+      group.children.push_back(shard);
+    auto obstacle = check_can_be_cut(row);
+    if (!obstacle)
+      continue;
+    const auto was_not_reached = keyspace.settings.restored_from() != 0 && is_placeholder(*row);
+    group.is_gap = !is_unused && !was_not_reached;
+    group.missing = row->dropping()                         ? "it is being dropped"
+                    : row->upload() != 0 || was_not_reached ? "its restore is unfinished"
+                                                            : "it has no data";
+    if (!failed_ && allowed_ < (group.is_gap ? omissions::unavailable : omissions::unused))
+      failed_ = std::move(obstacle);
+  }
+}
+
+bool coordinator::replace_sealed_parents() {
+  auto replaced = false;
+  for (auto& group : std::exchange(parts_, {})) {
+    if (!group.state.has_children()) {
+      parts_.push_back(std::move(group));
+      continue;
+    }
+    ENSURE(!group.children.empty(), "a cut goes on with a sealed group whose children it does not know");
+    for (const auto& child : group.children)
+      parts_.push_back({child});
+    replaced = true;
+  }
+  return replaced;
 }
 
 std::vector<client_request> coordinator::take_requests() {
@@ -111,8 +136,11 @@ void coordinator::fail(failure why) {
 }
 
 status coordinator::check(const part& group, const State& now) const {
-  failure changed{errc::epoch_changed, "a keyspace was created, dropped or restored meanwhile"};
+  failure changed{errc::epoch_changed, "a keyspace was created, dropped, split or restored meanwhile"};
   if (now.group() != (group.row ? group.row->group() : 0))
+    return changed;
+  // A hold does not pause a seal, and the children are not held.
+  if (now.has_children() && (step_ != Command::PROBE || group.children.empty()))
     return changed;
   if (step_ == Command::PROBE)
     return std::nullopt;
@@ -154,8 +182,10 @@ void coordinator::on(const client_reply& reply) {
 }
 
 void coordinator::count_reply() {
-  if (--awaited_ == 0 && step_ != Command::SEAL)
-    begin_round(static_cast<Command::Step>(step_ + 1));
+  if (--awaited_ > 0 || step_ == Command::SEAL)
+    return;
+  const auto probes_again = step_ == Command::PROBE && replace_sealed_parents();
+  begin_round(probes_again ? Command::PROBE : static_cast<Command::Step>(step_ + 1));
 }
 
 }  // namespace quorate::cuts

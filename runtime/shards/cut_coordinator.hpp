@@ -17,6 +17,7 @@ namespace quorate::cuts {
 /// One attempt at a cut. Its owner sends the requests of each round, and passes it one reply for each; see cuts.proto.
 /// Invariant: if it succeeds, there was a moment at which all its groups were held. Their views then have every write that
 /// was acknowledged or read before that moment, and none that began after it. No clock is needed for that.
+/// A parent stands in for its children only if it is still unsealed when its hold ends.
 /// Durability: none. Groups end their holds by themselves if the coordinator is gone.
 class coordinator {
 public:
@@ -25,6 +26,8 @@ public:
     State state = {};
     std::string missing = {};  ///< why the cut leaves the shard out; empty if it does not
     bool is_gap = false;       ///< it is missing, and may have acknowledged writes
+    /// If `row` is a parent: the shards whose data it has.
+    std::vector<shard_row> children = {};
   };
 
   /// Covers only `keyspace` unless that is empty. Groups stay held for about `hold_max` at most.
@@ -45,6 +48,9 @@ public:
   [[nodiscard]] const std::vector<part>& parts() const { return parts_; }
 
 private:
+  void add_keyspace(const shard_map& map, const keyspace_entry& keyspace);
+  /// Replaces the parents that have reported a seal by their children. Returns whether there were any.
+  [[nodiscard]] bool replace_sealed_parents();
   void begin_round(Command::Step step);
   void count_reply();
   void fail(failure why);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // /cuts: the state of all groups at one moment, for backups.
 #include "runtime/edges/http/pages/keyspace_lookup.hpp"
+#include "runtime/edges/http/pages/named_parent.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
 #include "runtime/encoding/number.hpp"
 #include "runtime/gateway/cut_backend.hpp"
@@ -36,7 +37,7 @@ keyspace_change cut_step(decltype(keyspace_change::run) run) {
           std::move(run)};
 }
 
-/// Returns the shard that the parameters name, or null for group 0.
+/// Returns the shard or parent that the parameters name, or null for group 0.
 std::variant<shard_row, page_result> group_to_read(page_request asked, const edge_backend& node) {
   const auto* keyspace = asked.query.find("keyspace");
   if ((keyspace == nullptr) != (asked.query.find("shard") == nullptr))
@@ -48,6 +49,8 @@ std::variant<shard_row, page_result> group_to_read(page_request asked, const edg
   const auto* known = std::get_if<found_keyspace>(&found);
   if (known == nullptr)
     return std::get<page_result>(std::move(found));
+  if (auto parent = named_parent(asked, *known))
+    return parent;
   std::optional<std::uint32_t> shard;
   if (auto wrong = read_shard(asked, *known->entry, shard))
     return page_result{std::move(*wrong)};

@@ -4,6 +4,7 @@
 #include "actors/limits.hpp"
 #include "runtime/edges/http/json_text.hpp"
 #include "runtime/edges/http/pages/keyspace_lookup.hpp"
+#include "runtime/edges/http/pages/named_parent.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
 #include "runtime/gateway/shard_backups.hpp"
 #include "runtime/shards/shard_position.hpp"
@@ -135,9 +136,13 @@ page_result get_shard_snapshot(const page_request& asked, const edge_backend& no
   std::optional<std::uint32_t> shard;
   client_request barrier;
   barrier.kind = request_kind::read;
-  if (auto wrong = read_shard(asked, *known->entry, shard))
-    return std::move(*wrong);
   if (auto wrong = read_consistency(asked.query, barrier.kind))
+    return std::move(*wrong);
+  const auto local = barrier.kind == request_kind::read_local;
+  // A parent's state is never known to be current, because its children may have taken over.
+  if (const auto parent = local ? named_parent(asked, *known) : nullptr)
+    return stream_shard(*backups, *parent, std::nullopt);
+  if (auto wrong = read_shard(asked, *known->entry, shard))
     return std::move(*wrong);
   const auto& keyspace = known->entry->settings;
   if (!shard)
@@ -145,7 +150,6 @@ page_result get_shard_snapshot(const page_request& asked, const edge_backend& no
                                                      shard_parameters_text(keyspace) +
                                                      ", or run quorate keyspace backup.");
   const auto& row = known->entry->shards[*shard];
-  const auto local = barrier.kind == request_kind::read_local;
   if (local)
     if (auto answer = stream_shard(*backups, *row, std::nullopt); answer.pieces) {
       answer.fields.add(shard_header, std::to_string(*shard));
