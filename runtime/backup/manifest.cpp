@@ -107,7 +107,8 @@ cut_description cut_of(const placed_value& fields) {
       keyspace.shards.push_back({shard["group"].number<std::uint32_t>(), shard["index"].number(),
                                  shard.has("missing") ? shard["missing"].text() : "",
                                  shard.has("missing") && shard["gap"].boolean(),
-                                 shard.has("missing") && shard["missing"].text() == unfinished_restore});
+                                 shard.has("missing") && shard["missing"].text() == unfinished_restore,
+                                 shard.has("parent") ? shard["parent"].number<std::uint32_t>() : 0});
   }
   return cut;
 }
@@ -121,6 +122,8 @@ json json_of_cut(const cut_description& cut) {
       // Older programs ignore these fields, and reject the manifest because the shard has no file.
       if (!shard.missing.empty())
         shards.back().update({{"missing", shard.missing}, {"gap", shard.is_gap}});
+      if (shard.parent != 0)
+        shards.back()["parent"] = shard.parent;
     }
     keyspaces.push_back({{"name", one.name},
                          {"id", one.id},
@@ -206,6 +209,12 @@ bool is_backup_file(std::string_view path) {
              patterns, [&](const char* one) { return ::fnmatch(one, text.c_str(), FNM_EXTMATCH) == 0; });
 }
 
+std::uint32_t cut_description::keyspace::file_of(std::uint32_t shard) const {
+  const auto even = shard - shard % 2;
+  const auto is_shared = shards.at(shard).parent != 0 && shards[even].parent == shards[shard].parent;
+  return is_shared ? even : shard;
+}
+
 cut_description cut_description::parse(const std::string& text) {
   try {
     return cut_of({parse_document(text), ""});
@@ -281,8 +290,8 @@ std::uint64_t manifest::bytes() const {
 std::vector<std::string> manifest::snapshots() const {
   std::vector<std::string> paths{cluster_file};
   for (const auto& keyspace : cut.keyspaces)
-    for (std::size_t shard = 0; shard < keyspace.shards.size(); ++shard)
-      if (keyspace.shards[shard].missing.empty())
+    for (std::uint32_t shard = 0; shard < keyspace.shards.size(); ++shard)
+      if (keyspace.shards[shard].missing.empty() && keyspace.file_of(shard) == shard)
         paths.push_back(keyspace_folder(keyspace.name) + shard_file(shard));
   return paths;
 }

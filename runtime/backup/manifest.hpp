@@ -30,6 +30,8 @@ struct cut_description {
     std::string missing = {};     ///< why the shard was not saved; empty if it was
     bool is_gap = false;          ///< it is missing, and may have had acknowledged writes
     bool awaits_restore = false;  ///< it is missing, because its restore is unfinished
+    /// Not 0: a split was under way, and the snapshot is of this group, shard i / 2 of half as many. So is `index`.
+    std::uint32_t parent = 0;
   };
   struct keyspace {
     std::string name;
@@ -37,6 +39,9 @@ struct cut_description {
     std::string machine;
     std::uint32_t replicas = 0;
     std::vector<position> shards = {};
+
+    /// The number in the name of the shard's file. Two shards with one parent share the file of the first.
+    [[nodiscard]] std::uint32_t file_of(std::uint32_t shard) const;
   };
 
   std::uint64_t id = 0;

@@ -54,11 +54,17 @@ backup_manifest manifest_of(const json& fields) {
     return manifest;
   const auto groups = manifest_field<std::vector<std::uint32_t>>(fields, "groups");
   const auto indices = manifest_field<std::vector<std::uint64_t>>(fields, "indices");
+  const auto parents = fields.contains("parents")
+                           ? manifest_field<std::vector<std::uint32_t>>(fields, "parents")
+                           : std::vector<std::uint32_t>(groups.size());
+  if (parents.size() != groups.size())
+    throw std::invalid_argument{R"(the fields "parents" and "groups" differ in length)"};
   if (groups.size() != manifest.shards.size() || indices.size() != groups.size())
     throw std::invalid_argument{R"(the fields "files", "groups" and "indices" differ in length)"};
   for (std::size_t i = 0; i < groups.size(); ++i) {
     manifest.shards[i].group = groups[i];
     manifest.shards[i].index = indices[i];
+    manifest.shards[i].parent = parents[i];
   }
   return manifest;
 }
@@ -95,9 +101,11 @@ std::string keyspace_id_text(std::uint64_t id) {
 
 backup_manifest backup_manifest::of(const backups::cut_description::keyspace& saved) {
   backup_manifest manifest{saved.name, saved.id, saved.machine, saved.replicas};
-  for (const auto& one : saved.shards)
-    manifest.shards.push_back(
-        {one.missing.empty() ? backups::shard_file(manifest.shards.size()) : "", one.group, one.index});
+  for (std::uint32_t shard = 0; shard < saved.shards.size(); ++shard) {
+    const auto& one = saved.shards[shard];
+    manifest.shards.push_back({one.missing.empty() ? backups::shard_file(saved.file_of(shard)) : "",
+                               one.group, one.index, one.parent});
+  }
   return manifest;
 }
 
@@ -125,7 +133,10 @@ std::string backup_manifest::text() const {
       {"format", manifest_format}, {"keyspace", keyspace}, {"machine", machine}, {"replicas", replicas}};
   if (!id.empty())
     fields["id"] = id;
+  const auto has_parents = std::ranges::any_of(shards, [](const shard& one) { return one.parent != 0; });
   for (const auto& one : shards) {
+    if (has_parents)
+      fields["parents"].push_back(one.parent);
     fields["files"].push_back(one.file);
     fields["groups"].push_back(one.group);
     fields["indices"].push_back(one.index);
@@ -147,6 +158,8 @@ void backup_manifest::copy(const std::filesystem::path& directory, const std::fi
       one = {};
       continue;
     }
+    if (std::filesystem::exists(to / one.file))
+      continue;
     std::error_code not_linked;
     std::filesystem::create_hard_link(directory / one.file, to / one.file, not_linked);
     if (not_linked)

@@ -22,6 +22,7 @@ struct backup_manifest {
     std::string file;         ///< empty if the shard could not be saved
     std::uint32_t group = 0;  ///< 0 if unknown, and `index` is then too
     std::uint64_t index = 0;
+    std::uint32_t parent = 0;  ///< see backups::cut_description::position; the sibling may list the same file
   };
 
   std::string keyspace;

@@ -56,8 +56,9 @@ void check_any_opens(const backups::target& place, const std::vector<backups::ca
 shard_content content_in_backup(const backups::backup_reader& backup, const saved_keyspace& saved,
                                 std::uint32_t shard) {
   const auto& contents = backup.contents();
-  const cut_part part{contents.cut.id, saved.shards[shard], saved.name, shard};
+  const auto part = cut_part::of(contents.cut.id, saved, shard);
   const auto stored = contents.stored_path(part.path());
+  const auto divided = static_cast<std::uint32_t>(saved.shards[shard].parent != 0 ? saved.shards.size() : 0);
   return {stored, contents.files.at(stored).bytes,
           [&backup, part, name = (std::filesystem::path{backup.location()} / stored).string()](
               const backups::byte_sink& sink) {
@@ -69,7 +70,8 @@ shard_content content_in_backup(const backups::backup_reader& backup, const save
             if (!part.matches(verifier.finish()))
               throw backups::damaged_backup{
                   name + " is a snapshot of another group or moment than the manifest says"};
-          }};
+          },
+          divided};
 }
 
 struct unwritten_copy : std::runtime_error {
@@ -451,7 +453,8 @@ int restore_one_keyspace(const invocation& args, const backups::target& place,
   for (std::uint32_t shard = 0; shard < manifest.shards.size(); ++shard) {
     auto& file = manifest.shards[shard].file;
     try {
-      if (!file.empty())
+      // Two children may share their parent's file.
+      if (!file.empty() && !std::filesystem::exists(std::filesystem::path{scratch.path()} / file))
         through_outages(args,
                         [&] { save_content(content_in_backup(backup, *saved, shard), *directory, file); });
     } catch (const std::runtime_error& e) {

@@ -153,7 +153,7 @@ json download_cut_part(endpoints& cluster, const cut_part& part, backups::file_w
   auto summary = verifier.finish();
   if (!part.matches(summary))
     throw cut_lost{"the download of " + part.path() +
-                   " is not from the cut; its shard may have been restored meanwhile"};
+                   " is not from the cut; its shard may have been split or restored meanwhile"};
   file.commit();
   summary["bytes"] = bytes;
   return summary;

@@ -5,9 +5,18 @@
 
 namespace quorate::cli {
 
+cut_part cut_part::of(std::uint64_t cut, const backups::cut_description::keyspace& saved,
+                      std::uint32_t shard) {
+  const auto& position = saved.shards.at(shard);
+  if (position.parent == 0)
+    return {cut, position, saved.name, shard, saved.shards.size(), shard};
+  return {cut,       {position.parent, position.index}, saved.name,
+          shard / 2, saved.shards.size() / 2,           saved.file_of(shard)};
+}
+
 std::string cut_part::path() const {
   return keyspace.empty() ? backups::cluster_file
-                          : backups::keyspace_folder(keyspace) + backups::shard_file(shard);
+                          : backups::keyspace_folder(keyspace) + backups::shard_file(file);
 }
 
 bool cut_part::matches(const nlohmann::json& summary) const {
@@ -22,8 +31,8 @@ std::vector<cut_part> parts_of_cut(const backups::cut_description& cut) {
     parts.push_back({cut.id, {0, *cut.index}});
   for (const auto& keyspace : cut.keyspaces)
     for (std::uint32_t shard = 0; shard < keyspace.shards.size(); ++shard)
-      if (keyspace.shards[shard].missing.empty())
-        parts.push_back({cut.id, keyspace.shards[shard], keyspace.name, shard, keyspace.shards.size()});
+      if (keyspace.shards[shard].missing.empty() && keyspace.file_of(shard) == shard)
+        parts.push_back(cut_part::of(cut.id, keyspace, shard));
   return parts;
 }
 

@@ -44,8 +44,11 @@ std::string unused_suffix(const std::optional<backup_manifest>& previous) {
 void check_not_older(const backup_manifest& manifest, const backup_manifest& previous) {
   const auto shard = manifest.shards.size() - 1;
   const auto& now = manifest.shards[shard];
-  if (shard < previous.shards.size() && previous.shards[shard].group == now.group &&
-      previous.shards[shard].index > now.index)
+  if (shard >= previous.shards.size() || previous.shards[shard].group != now.group)
+    return;
+  // A child is newer than its parent, whatever their indices.
+  if (const auto& before = previous.shards[shard];
+      before.parent == now.parent ? before.index > now.index : now.parent != 0)
     throw std::runtime_error{"shard " + std::to_string(shard) +
                              ": its replicas that respond are older than the backup in this directory"};
 }
@@ -79,11 +82,15 @@ bool save_at_one_moment(const common& settings, keyspace_draft& draft) {
     const auto& held = cut.description().keyspaces;
     if (held.size() != 1 || held.front().id != draft.keyspace.id)
       throw std::runtime_error{"the keyspace has been dropped or restored since this command began"};
+    // After a split, an earlier attempt's files are not all overwritten.
+    draft.manifest.remove_files(draft.directory);
     draft.manifest = backup_manifest::of(held.front());
-    for (std::size_t shard = 0; shard < draft.manifest.shards.size(); ++shard)
-      draft.manifest.shards[shard].file = draft.file_of(shard);
-    draft.saved =
-        cut.download([&](const cut_part& part) { return place->create(draft.file_of(part.shard)); });
+    for (std::uint32_t shard = 0; shard < draft.manifest.shards.size(); ++shard)
+      draft.manifest.shards[shard].file = draft.file_of(held.front().file_of(shard));
+    draft.saved = cut.download([&](const cut_part& part) { return place->create(draft.file_of(part.file)); });
+    const auto parts = parts_of_cut(cut.description());
+    for (std::size_t i = 0; i < parts.size(); ++i)
+      draft.saved[i]["file"] = draft.file_of(parts[i].file);
   };
   try {
     with_cut({settings, draft.keyspace.info.name, signals.descriptor()}, save);
@@ -101,12 +108,19 @@ void save_shard_by_shard(const common& settings, std::vector<node_report> nodes,
     auto& entry = draft.manifest.shards.emplace_back();
     entry.file = draft.file_of(shard);
     try {
-      auto summary = sources.save(shard, draft.directory / entry.file);
+      if (const auto parent = sources.parent_in_use(shard);
+          parent != 0 && shard % 2 == 1 && draft.manifest.shards[shard - 1].parent == parent) {
+        entry = draft.manifest.shards[shard - 1];
+      } else {
+        auto summary = sources.save(shard, draft.directory / entry.file);
+        entry.index = summary.at("index").get<std::uint64_t>();
+        entry.parent = sources.parent_in_use(shard);
+        summary["file"] = entry.file;
+        draft.saved.push_back(std::move(summary));
+      }
       entry.group = sources.group_of(shard);
-      entry.index = summary.at("index").get<std::uint64_t>();
       if (draft.previous && local)
         check_not_older(draft.manifest, *draft.previous);
-      draft.saved.push_back(std::move(summary));
     } catch (const std::runtime_error& e) {
       // After a disaster the other shards are worth saving, but not in place of a complete backup.
       if (!local || draft.previous || dynamic_cast<const cancelled*>(&e) != nullptr)
@@ -122,7 +136,8 @@ void replace_previous_backup(const keyspace_draft& draft, bool is_locked) {
   if (previous && has_replaced_shard(draft.manifest, *previous)) {
     const auto kept = (draft.directory / ("earlier" + draft.suffix)).replace_extension();
     previous->copy(draft.directory, kept);
-    print_note("shards have been replaced since the previous backup, so it is kept in " + kept.string());
+    print_note("shards have been replaced or split since the previous backup, so it is kept in " +
+               kept.string());
   }
   draft.manifest.write(draft.directory);
   if (previous)
@@ -165,13 +180,12 @@ int run_keyspace_backup(const invocation& args) {
     throw std::runtime_error{"no backup was saved: no shard has a replica on a node that responds"};
   replace_previous_backup(draft, lock.is_held());
   table rows{{"SHARD", "NODE", "INDEX", "BYTES", "FILE"}};
-  for (auto& one : draft.saved) {
-    one["file"] = draft.file_of(one.at("shard").get<std::size_t>());
+  for (const auto& one : draft.saved)
     rows.push_back({text_of(one, "shard"), text_of(one, "node"), text_of(one, "index"), text_of(one, "bytes"),
                     text_of(one, "file")});
-  }
   print_listing(args.as_json(), json{{"keyspace", keyspace.info.name}, {"shards", draft.saved}}.dump(), rows);
-  return draft.saved.size() == draft.manifest.shards.size() ? done : failed;
+  return std::ranges::any_of(draft.manifest.shards, [](const auto& one) { return one.file.empty(); }) ? failed
+                                                                                                      : done;
 }
 
 }  // namespace

@@ -80,9 +80,12 @@ json verify_shard_file(const std::filesystem::path& path, std::uint32_t shard,
                        const backup_manifest& backup) {
   auto summary = inspect_snapshot_file(path);
   const auto id = text_of(summary, "keyspace_id");
-  const auto group = backup.shards[shard].group;
-  if (text_of(summary, "keyspace") != backup.keyspace || text_of(summary, "shard") != std::to_string(shard) ||
-      text_of(summary, "shards") != std::to_string(backup.shards.size()) ||
+  const auto parent = backup.shards[shard].parent;
+  const auto group = parent != 0 ? parent : backup.shards[shard].group;
+  const auto served = parent != 0 ? 2U : 1U;
+  if (text_of(summary, "keyspace") != backup.keyspace ||
+      text_of(summary, "shard") != std::to_string(shard / served) ||
+      text_of(summary, "shards") != std::to_string(backup.shards.size() / served) ||
       (!id.empty() && !backup.id.empty() && id != backup.id) ||
       (group != 0 && summary.value("group", group) != group))
     throw std::runtime_error{path.string() + " is not the snapshot of shard " + std::to_string(shard) +
@@ -97,7 +100,9 @@ std::string loss_by_restore(const shard_replacer& cluster, const shard_sources& 
     return {};
   const auto lead = shard_label(shard) + "the writes since the backup" +
                     (file.contains("taken") ? " of " + text_of(file, "taken") : "") + " will be lost; ";
-  const auto same_group = file.value("group", std::uint32_t{0}) == sources.group_of(shard);
+  const auto parent = sources.parent_in_use(shard);
+  const auto same_group =
+      file.value("group", std::uint32_t{0}) == (parent != 0 ? parent : sources.group_of(shard));
   const auto saved = same_group ? file.at("index").get<std::uint64_t>() : 0;
   if (const auto replicas = sources.of(shard); !replicas.empty() && replicas.front().applied > saved)
     return lead + replicas.front().node->name() + " has a replica at index " +
@@ -131,7 +136,9 @@ int restore_keyspace(const invocation& args, const backup_manifest& backup,
   shard_replacer cluster{args};
   const auto count = restored_shard_count(args, cluster, backup);
   const auto saved = static_cast<std::uint32_t>(backup.shards.size());
-  const auto divided = count == saved ? 0 : count;
+  const auto divided = [&](std::uint32_t shard) {
+    return count == saved && backup.shards[shard].parent == 0 ? 0 : count;
+  };
   const auto file_of = [&](std::uint32_t shard) {
     return backup.shards[ancestor_shard(shard, count, saved)].file;
   };
@@ -147,8 +154,8 @@ int restore_keyspace(const invocation& args, const backup_manifest& backup,
     if (is_new)
       file->second = verify_shard_file(directory / file_of(shard), file->first, backup);
     // Any shard's rows may keep the machine from splitting, and the keyspace must not be left half restored.
-    if (is_new && divided != 0 && !cluster.keyspace() && backup.machine != keyspace_defaults::machine)
-      cluster.check(shard, directory / file_of(shard), divided);
+    if (is_new && divided(shard) != 0 && !cluster.keyspace() && backup.machine != keyspace_defaults::machine)
+      cluster.check(shard, directory / file_of(shard), divided(shard));
     if (auto loss = sources ? loss_by_restore(cluster, *sources, shard, file->second) : ""; !loss.empty())
       losses.push_back(std::move(loss));
   }
@@ -161,7 +168,7 @@ int restore_keyspace(const invocation& args, const backup_manifest& backup,
     print_note("nodes from before the cluster's recovery may have later writes; if they return with --join, "
                "their replicas appear in a keyspace whose name ends in -recovered");
   for (const auto shard : shards)
-    cluster.replace(shard, directory / file_of(shard), backup.replicas, divided);
+    cluster.replace(shard, directory / file_of(shard), backup.replicas, divided(shard));
   cluster.finish(lacking == 0);
   if (backup.machine == actor_keyspace_machine && backup.keyspace != args.text("name"))
     print_note("shards with pending timers or messages of actors are paused until you run quorate actor "
@@ -198,9 +205,34 @@ std::string loss_by_recovery(const shard_replacer& cluster, const shard_sources&
   return shard_label(shard) +
          (replicas.empty()
               ? "it becomes empty, and all its data will be lost"
-              : "it continues from the replica on " + replicas.front().node->name() + " at index " +
-                    std::to_string(replicas.front().applied) + ", and any later writes will be lost") +
+              : std::string{"it continues from "} +
+                    (sources.parent_in_use(shard) != 0 ? "its parent's" : "the") + " replica on " +
+                    replicas.front().node->name() + " at index " + std::to_string(replicas.front().applied) +
+                    ", and any later writes will be lost") +
          (silent.empty() ? "" : "; they may still be on " + listed(silent) + ", which cannot be reached");
+}
+
+/// Each shard comes with whether it has a replica; otherwise it becomes empty.
+void replace_from_replicas(shard_replacer& cluster, shard_sources& sources,
+                           const std::vector<std::pair<std::uint32_t, bool>>& shards) {
+  const auto replicas = cluster.keyspace()->info.replicas;
+  const auto count = static_cast<std::uint32_t>(cluster.keyspace()->shards.size());
+  std::optional<scratch_directory> scratch;
+  std::string file;
+  std::uint32_t saved_parent = 0;
+  for (const auto& [shard, survives] : shards) {
+    if (!survives) {
+      cluster.replace(shard, {}, replicas);
+      continue;
+    }
+    // One snapshot fills both children, so that they agree on their parent's last state.
+    if (saved_parent == 0 || saved_parent != sources.parent_in_use(shard)) {
+      file = scratch.emplace().path() + "/shard-" + std::to_string(shard) + ".snapshot";
+      sources.save(shard, file);
+      saved_parent = sources.parent_in_use(shard);
+    }
+    cluster.replace(shard, file, replicas, saved_parent != 0 ? count : 0);
+  }
 }
 
 int run_keyspace_recover(const invocation& args) {
@@ -226,13 +258,7 @@ int run_keyspace_recover(const invocation& args) {
   if (needless)
     print_note("nothing was changed: every shard of the keyspace " + name + " has a majority");
   cluster.confirm(losses);
-  for (const auto& [shard, survives] : has_replica) {
-    const scratch_directory scratch;
-    const auto file = survives ? scratch.path() + "/shard-" + std::to_string(shard) + ".snapshot" : "";
-    if (survives)
-      sources.save(shard, file);
-    cluster.replace(shard, file, cluster.keyspace()->info.replicas);
-  }
+  replace_from_replicas(cluster, sources, has_replica);
   cluster.finish(lacking == 0 && !needless);
   if (lacking == 0)
     return done;

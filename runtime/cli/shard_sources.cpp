@@ -33,7 +33,8 @@ keyspace_layout keyspace_layout::parse(const json& keyspace) {
     const auto lost = one.value("lost", false);
     out.shards.push_back(
         {one.contains("group") ? std::optional{one["group"].get<std::uint32_t>()} : std::nullopt, lost,
-         one.value("restoring", false), lost || one.value("restorable", !one.value("available", true))});
+         one.value("restoring", false), lost || one.value("restorable", !one.value("available", true)),
+         one.value("parent", std::uint32_t{0})});
   }
   return out;
 }
@@ -93,13 +94,27 @@ std::uint32_t shard_sources::find_group(std::uint32_t shard) const {
   return group;
 }
 
+std::uint32_t shard_sources::parent_in_use(std::uint32_t shard) const {
+  const auto parent = layout_.shards.at(shard).parent;
+  if (!local_ || parent == 0 || replicas_of(parent).empty())
+    return 0;
+  // A child that waits for its state may be listed as a member. One that has it has all that the parent had.
+  const auto own = replicas_of(groups_.at(shard));
+  return own.empty() || own.front().applied == 0 ? parent : 0;
+}
+
 std::vector<shard_sources::source> shard_sources::of(std::uint32_t shard) const {
+  const auto parent = parent_in_use(shard);
+  return replicas_of(parent != 0 ? parent : groups_.at(shard));
+}
+
+std::vector<shard_sources::source> shard_sources::replicas_of(std::uint32_t group) const {
   std::vector<source> found;
   for (const auto& node : nodes_)
     for (const auto& replica : list_of(node.view, "shards")) {
       const auto applied = replica.value("applied", std::uint64_t{0});
-      if (replica.value("group", std::uint32_t{0}) == groups_.at(shard) &&
-          !replica.value("quarantined", false) && (replica.value("member", false) || (local_ && applied > 0)))
+      if (replica.value("group", std::uint32_t{0}) == group && !replica.value("quarantined", false) &&
+          (replica.value("member", false) || (local_ && applied > 0)))
         found.push_back({&node, applied});
     }
   std::ranges::stable_sort(found, std::greater{}, &source::applied);
@@ -133,15 +148,17 @@ json shard_sources::download(const node_report& node, std::uint32_t shard, const
   auto from = endpoint_of(settings_, node);
   backup_file file{path};
   from.cancel_on(file.interrupt_descriptor());
-  const auto query = parameters({{"shard", std::to_string(shard)},
-                                 {"shards", std::to_string(groups_.size())},
-                                 {"consistency", local_ ? "local" : ""}});
+  const auto parent = parent_in_use(shard);
+  const auto query =
+      parameters({{"shard", std::to_string(parent != 0 ? shard / 2 : shard)},
+                  {"shards", std::to_string(parent != 0 ? groups_.size() / 2 : groups_.size())},
+                  {"consistency", local_ ? "local" : ""}});
   auto summary = download_snapshot(from, keyspace_path(name) + "/snapshot" + query, file);
   // An older node does not say which group it has sent. But a group that it has replaced does not come back.
   const auto sent = summary.contains("group")
                         ? summary["group"].get<std::uint32_t>()
                         : newest_group_in(parse_object(ask(from, {"GET", "/cluster"}).body), name, shard);
-  if (sent != groups_[shard])
+  if (sent != (parent != 0 ? parent : groups_[shard]))
     throw std::runtime_error{"the keyspace has been dropped or restored since this command began"};
   file.commit();
   return summary;

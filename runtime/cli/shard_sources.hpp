@@ -17,6 +17,7 @@ struct keyspace_layout {
     bool lost = false;
     bool restoring = false;
     bool restorable = false;
+    std::uint32_t parent = 0;  ///< the group from which a split has made it, or 0
   };
 
   keyspace_info info;
@@ -36,7 +37,8 @@ struct keyspace_layout {
 /// A random odd number.
 [[nodiscard]] std::uint64_t random_upload_id();
 
-/// The replicas of one keyspace. Invariant: it never returns a snapshot of another group than the layout's.
+/// The replicas of one keyspace. Invariant: it never returns a snapshot of another group than the layout's, or
+/// that group's parent.
 class shard_sources {
 public:
   struct source {
@@ -49,12 +51,15 @@ public:
 
   /// 0 if no replica was ever seen.
   [[nodiscard]] std::uint32_t group_of(std::uint32_t shard) const { return groups_.at(shard); }
-  /// The usable replicas on nodes that respond, the most advanced first.
+  /// With `local`, the shard's parent if only that has usable replicas. Otherwise 0.
+  [[nodiscard]] std::uint32_t parent_in_use(std::uint32_t shard) const;
+  /// The usable replicas on nodes that respond, the most advanced first. They may be of `parent_in_use`.
   [[nodiscard]] std::vector<source> of(std::uint32_t shard) const;
   /// Saves a verified snapshot and returns its summary. Throws std::runtime_error.
   nlohmann::json save(std::uint32_t shard, const std::string& path);
 
 private:
+  [[nodiscard]] std::vector<source> replicas_of(std::uint32_t group) const;
   [[nodiscard]] std::uint32_t find_group(std::uint32_t shard) const;
   [[nodiscard]] nlohmann::json download(const node_report& node, std::uint32_t shard,
                                         const std::string& path) const;

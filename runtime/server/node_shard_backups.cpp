@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/server/node_shard_backups.hpp"
 
+#include "actors/machine_wrapper.hpp"
 #include "actors/wording.hpp"
 #include "protocols/registry.hpp"
 #include "runtime/auth/authenticator.hpp"
@@ -12,10 +13,12 @@
 #include "runtime/replica/shard_division.hpp"
 #include "runtime/replicated/actor_features.hpp"
 #include "runtime/server/restored_effects.hpp"
+#include "runtime/shards/cut_state.hpp"
 #include "runtime/shards/map_identity.hpp"
 #include "runtime/shards/map_restore.hpp"
 #include "runtime/shards/shard_ancestry.hpp"
 #include "runtime/shards/shard_health.hpp"
+#include "runtime/state/machine_view.hpp"
 
 #include <algorithm>
 
@@ -72,6 +75,28 @@ failure other_shard(const wire::SnapshotHead& head, const shard_restore_request&
                                      "; shard i of n has the keys of shards 2i and 2i + 1 of 2n"};
 }
 
+/// Undoes the preparation for a split in a snapshot. The restored group's record does not know of it, so nothing else would.
+std::variant<store_batch, failure> cancel_saved_split(const machine_factory& make_machine,
+                                                      const store_view& saved,
+                                                      const shard_descendant& restored) {
+  machine_wrapper machine{make_machine()};
+  machine.set_shard(restored.keyspace, restored.shard);
+  machine.run_in_shard(restored.shards);
+  const machine_view rows{saved};
+  batch_state state{&rows, shard_split_level};
+  try {
+    machine.cancel_split(state);
+  } catch (const std::exception& e) {
+    return failure{
+        errc::invalid_command,
+        std::string{"the snapshot was taken during a split, and its state machine cannot cancel that: "} +
+            e.what()};
+  }
+  store_batch changes;
+  state.keep(changes, store_keys::machine);
+  return changes;
+}
+
 /// Fails if the shard cannot be restored now. Otherwise adds what the executor needs to see that nothing has changed.
 status judge_restore(const shard_view& view, const wire::SnapshotHead& head, std::uint64_t into,
                      std::uint64_t now_ms, shards::Command::Restore& restore) {
@@ -80,7 +105,8 @@ status judge_restore(const shard_view& view, const wire::SnapshotHead& head, std
   const auto row = existing != nullptr && head.shard() < existing->shards.size()
                        ? existing->shards[head.shard()]
                        : nullptr;
-  const auto serves = row && !row->lost() && !shard_judge{view}.health_of(*row).restorable;
+  const auto source = row ? cuts::source_of(*view.map, row) : nullptr;
+  const auto serves = source && !source->lost() && !shard_judge{view}.health_of(*source).restorable;
   if (auto wrong = check_restorable(*view.map, settings, head.shard(), serves))
     return wrong;
   if (auto wrong = check_snapshot_belongs(head, existing, into))
@@ -95,6 +121,7 @@ status judge_restore(const shard_view& view, const wire::SnapshotHead& head, std
                    level_required("Restoring a shard whose nodes run", judged_restore_level)};
   }
   settings.set_restored_from(identity_of(head));
+  settings.set_auto_shards(head.auto_shards() && view.record->level() >= shard_split_level);
   if (row) {
     settings.set_id(identity_of(existing->settings));
     restore.set_replaces(row->group());
@@ -131,7 +158,9 @@ node_shard_backups::snapshot(const shards::Shard& row, wire::SnapshotHead& head)
   const auto view = host_.shard_view();
   if (!view || !view->map->find(group))
     return failure{errc::moved, "the shard has been dropped or restored"};
-  head.set_keyspace_id(identity_of(view->map->find(row.keyspace())->settings));
+  const auto& settings = view->map->find(row.keyspace())->settings;
+  head.set_keyspace_id(identity_of(settings));
+  head.set_auto_shards(settings.auto_shards());
   // A new replica that has not received anything is not an empty shard.
   auto pieces = replica && state && (replica->member || replica->next > 0)
                     ? begin_shard_backup(storage_, row, state->view(), head)
@@ -197,16 +226,17 @@ status node_shard_backups::upload_empty_shard(const shard_restore_request& reque
 std::variant<store_batch, failure> node_shard_backups::divide(const shard_restore_request& request,
                                                               wire::SnapshotHead& head,
                                                               const store_view& rows) const {
-  if (request.shards == 0 || request.shards == head.shards())
+  const auto divides = request.shards != 0 && request.shards != head.shards();
+  if (!divides && !head.epoch().split().prepared() && head.epoch().split().first_child() == 0)
     return store_batch{};
-  ENSURE(request.shard < request.shards, "a restore names a shard beyond its count");
-  if (!descends_from(request.shards, head.shards()) ||
-      ancestor_shard(request.shard, request.shards, head.shards()) != head.shard())
+  ENSURE(!divides || request.shard < request.shards, "a restore names a shard beyond its count");
+  if (divides && (!descends_from(request.shards, head.shards()) ||
+                  ancestor_shard(request.shard, request.shards, head.shards()) != head.shard()))
     return other_shard(head, request);
   const auto view = host_.shard_view();
   if (auto wrong = check_holder(view.get()))
     return std::move(*wrong);
-  if (view->record->level() < shard_split_level)
+  if (divides && view->record->level() < shard_split_level)
     return failure{errc::not_spoken, level_required("A restore with more shards", shard_split_level)};
   // The machine must not read rows of a later release or of unknown actors.
   if (auto wrong = check_snapshot_runs(head, *find_disk(*view->record, storage_.disk->disk()), *view->record))
@@ -215,6 +245,8 @@ std::variant<store_batch, failure> node_shard_backups::divide(const shard_restor
   if (machine == machines_.end())
     return failure{errc::not_spoken,
                    "this node lacks the state machine " + quoted(head.founding().machine())};
+  if (!divides)
+    return cancel_saved_split(machine->second, rows, {request.keyspace, head.shard(), head.shards()});
   auto changes =
       divide_shard(machine->second, rows, head.shards(), {request.keyspace, request.shard, request.shards});
   head.set_split_from(head.shards());

@@ -9,6 +9,7 @@
 #include "runtime/recovery/founded_spec.hpp"
 #include "runtime/setup/node_of_spec.hpp"
 #include "runtime/shards/map_claims.hpp"
+#include "runtime/storage/shard_directory.hpp"
 
 namespace quorate {
 
@@ -36,7 +37,7 @@ shard_map with_keyspaces_of(const shard_map& map, std::uint64_t version, std::ui
   keyspaces.reserve(map.keyspaces().size());
   for (const auto& [name, keyspace] : map.keyspaces())
     keyspaces.push_back(keyspace);
-  return shard_map::of(version, std::move(keyspaces), history);
+  return shard_map::of(version, std::move(keyspaces), history, map.parents());
 }
 
 /// The stored map with the groups that only the assignments know, as after a return that did not catch up.
@@ -49,6 +50,7 @@ shard_map map_with_assignments(const store_view& state, wire::Epoch record, std:
   for (const auto& row : rows) {
     shards::Claim claim;
     *claim.mutable_row() = *row;
+    claim.set_first_child(row->ended() ? row->first_child() : 0);
     for (const auto& target : row->target())
       claim.add_members(target.id());
     if (!stored.was_removed(group_id{row->group()}))
@@ -89,8 +91,13 @@ void show_stopped_replicas(const node_storage& storage, node_setup setup, shard_
     return;
   attach_storage(setup, storage);
   const auto record = replay_group(setup, cluster_group(storage)).epoch;
+  const shard_directory folders{storage.disk->shards_path()};
   for (const auto& row : rows) {
     if (!setup.shards.machines.contains(row->machine()))
+      continue;
+    // A child that still waits for its parent's seal has no store, and an empty one would prevent the clone.
+    if (std::error_code ignored;
+        row->parent() != 0 && !std::filesystem::exists(folders.path_of(group_id{row->group()}), ignored))
       continue;
     const auto opened = storage.shards->open(*row);
     if (const auto* failed = std::get_if<failure>(&opened)) {
