@@ -86,18 +86,19 @@ bool has_fence(const node_storage& storage) {
 
 void show_stopped_replicas(const node_storage& storage, node_setup setup, shard_board& board,
                            node_logger& log) {
-  const auto rows = assigned_rows(*storage.journal->view(lasting_role(role_kind::reconciler)));
+  auto rows = assigned_rows(*storage.journal->view(lasting_role(role_kind::reconciler)));
+  // A child that still waits for its parent's seal has no store, and an empty one would prevent the clone.
+  const shard_directory folders{storage.disk->shards_path()};
+  std::erase_if(rows, [&](const shard_row& row) {
+    std::error_code ignored;
+    return row->parent() != 0 && !std::filesystem::exists(folders.path_of(group_id{row->group()}), ignored);
+  });
   if (rows.empty())
     return;
   attach_storage(setup, storage);
   const auto record = replay_group(setup, cluster_group(storage)).epoch;
-  const shard_directory folders{storage.disk->shards_path()};
   for (const auto& row : rows) {
     if (!setup.shards.machines.contains(row->machine()))
-      continue;
-    // A child that still waits for its parent's seal has no store, and an empty one would prevent the clone.
-    if (std::error_code ignored;
-        row->parent() != 0 && !std::filesystem::exists(folders.path_of(group_id{row->group()}), ignored))
       continue;
     const auto opened = storage.shards->open(*row);
     if (const auto* failed = std::get_if<failure>(&opened)) {

@@ -158,6 +158,11 @@ void coordinator::on(const client_reply& reply) {
     return;
   ENSURE(reply.id.value < requests_ && awaited_ > 0, "a cut gets a reply that it has not asked for");
   auto& group = parts_[asked_[reply.id.value - round_from_]];
+  // A sealed parent opens no session. If it is gone for another reason, its children fail the cut.
+  if (step_ == Command::PROBE && reply.code == errc::no_such_keyspace && !group.children.empty()) {
+    group.state.set_has_children(true);
+    return count_reply();
+  }
   State now;
   if (reply.code != errc::ok || !now.ParseFromString(std::string{reply.body.view()})) {
     const std::string cause{reply.body.empty() ? to_string(reply.code) : reply.body.view()};

@@ -91,6 +91,14 @@ TEST_CASE("a cut holds the children of a parent whose seal the map does not show
   CHECK(held_groups(cut_of(map_of(true), Command::PROBE)) == groups{3, 4, 2});
 }
 
+TEST_CASE("a cut turns to the children of parents that refuse its probe as ended") {
+  cuts::coordinator cut{map_of(true), "users", std::chrono::seconds{1}};
+  for (const auto& request : cut.take_requests())
+    cut.on({request.id, errc::no_such_keyspace, {}});
+  CHECK(cut.step() == Command::PROBE);
+  CHECK(cut.take_requests().size() == 4);
+}
+
 TEST_CASE("a parent's seal during a cut asks for another attempt") {
   for (const auto step : {Command::HOLD, Command::SEAL})
     CHECK(error_of(cut_of(map_of(true), step)) == errc::epoch_changed);
