@@ -55,6 +55,7 @@ void capacity_meter::on(const disk_sample& sample) {
   if (sizes || sample.level != room_.level) {
     room_ = room_for_shards(sample, parts_.log_bytes);
     room_.replicas_max = parts_.replicas_max;
+    room_.cores = parts_.cores;
     room_told_ = false;
   }
   const auto update = [this](auto& field, auto value) {

@@ -20,6 +20,7 @@ public:
     std::uint64_t log_bytes = 0;
     std::uint32_t replicas_max = 0;
     std::function<std::map<group_id, std::uint64_t>()> store_bytes;
+    std::uint32_t cores = 0;
   };
   /// Each returns false while its role does not run yet.
   struct listeners {

@@ -12,6 +12,9 @@ capacity_status::capacity_status(const shard_view& view) : view_(view), nodes_(n
   for (const auto& row : view.map->rows())
     for (const auto& node : row->target())
       ++replicas_[node_id{node.id()}];
+  for (const auto& row : view.map->parents())
+    for (const auto& node : row->target())
+      ++parents_[node_id{node.id()}];
 }
 
 node_room capacity_status::room_of(node_id node) const {
@@ -24,6 +27,11 @@ node_room capacity_status::room_of(node_id node) const {
 std::size_t capacity_status::replicas_on(node_id node) const {
   const auto found = replicas_.find(node);
   return found == replicas_.end() ? 0 : found->second;
+}
+
+std::size_t capacity_status::parents_on(node_id node) const {
+  const auto found = parents_.find(node);
+  return found == parents_.end() ? 0 : found->second;
 }
 
 bool capacity_status::is_full(node_id node) const {
@@ -43,7 +51,7 @@ std::string capacity_status::why_cannot_take(node_id node, const shards::Shard& 
   if (is_full(node))
     return "has a full disk";
   const auto room = room_of(node);
-  if (replicas_on(node) >= *room.replicas_max)
+  if (replicas_on(node) + parents_on(node) >= *room.replicas_max)
     return "holds its limit of " + std::to_string(*room.replicas_max) + " replicas" +
            (*room.replicas_max < limits::replicas_of_node_max ? " (ulimit -n)" : "");
   if (room.free_bytes && *room.free_bytes < space_for_copy(shard_bytes(row, view_.reports)))
@@ -75,6 +83,39 @@ std::string capacity_status::why_shard_waits(const shards::Shard& row) const {
   if (causes.empty())
     return {};
   return (stopped ? "waiting for room there or on another node: " : "") + listed(causes);
+}
+
+std::string capacity_status::why_cannot_double(const keyspace_entry& keyspace, bool with_parents) const {
+  struct growth {
+    std::size_t replicas = 0;
+    std::uint64_t bytes = 0;
+  };
+  std::map<node_id, growth> growths;
+  for (const auto& row : keyspace.shards)
+    for (const auto& node : row->target()) {
+      auto& more = growths[node_id{node.id()}];
+      more.replicas += 2;
+      more.bytes += shard_bytes(*row, view_.reports);
+    }
+  for (const auto& [node, more] : growths) {
+    if (!nodes_.contains(node))
+      continue;
+    const auto& name = nodes_.at(node)->name();
+    // The last report of a node that is down must not hold up the others.
+    const auto is_down = view_.map->is_unheard(node);
+    const auto room = is_down ? node_room{} : room_of(node);
+    const std::size_t limit = room.replicas_max.value_or(limits::replicas_of_node_max);
+    const auto replicas = replicas_on(node) + (with_parents ? parents_on(node) : 0) + more.replicas;
+    if (replicas > limit)
+      return name + " would have " + std::to_string(replicas) + " replicas, but holds at most " +
+             std::to_string(limit) + (limit < limits::replicas_of_node_max ? " (ulimit -n)" : "");
+    if (!is_down && is_full(node))
+      return name + " has a full disk";
+    if (room.free_bytes && *room.free_bytes < more.bytes)
+      return name + " needs disk space for " + std::to_string((more.bytes >> 20) + 1) +
+             " MiB of replicas, but has " + std::to_string(*room.free_bytes >> 20) + " MiB";
+  }
+  return {};
 }
 
 std::string capacity_status::why_node_is_limited(node_id node) const {

@@ -21,11 +21,15 @@ public:
   /// Why the node has too many replicas, or does not get its share. The words follow its name. A full disk is not
   /// mentioned, since it is reported by itself.
   [[nodiscard]] std::string why_node_is_limited(node_id node) const;
+  /// Names a node that lacks the room for two more replicas of each of its shards of the keyspace, or for their size.
+  /// `with_parents`: count the parents of earlier splits, although they will soon be removed.
+  [[nodiscard]] std::string why_cannot_double(const keyspace_entry& keyspace, bool with_parents) const;
   /// What the node has reported, with the general limit on replicas filled in.
   [[nodiscard]] node_room room_of(node_id node) const;
 
 private:
   [[nodiscard]] std::size_t replicas_on(node_id node) const;
+  [[nodiscard]] std::size_t parents_on(node_id node) const;
   [[nodiscard]] bool is_full(node_id node) const;
   [[nodiscard]] std::string why_over_limit(node_id node) const;
   /// The words follow the node's name.
@@ -34,6 +38,7 @@ private:
   const shard_view& view_;
   cluster_nodes nodes_;
   std::map<node_id, std::size_t> replicas_;  ///< by the rows' targets
+  std::map<node_id, std::size_t> parents_;   ///< likewise
 };
 
 }  // namespace quorate

@@ -77,7 +77,9 @@ QUORATE_LOCAL_MESSAGE(keyspace_credit, router)
 struct keyspace_admin {
   static constexpr std::string_view name = "keyspace_admin";
   enum class action : std::uint8_t {
-    put,  ///< creates `keyspace`, or changes its replicas or protocol; fields that are 0 or empty keep their defaults
+    /// Creates `keyspace`, or changes its replicas or protocol; fields that are 0 or empty keep their defaults. Naming the
+    /// number of shards without `auto_shards` switches that off.
+    put,
     drop,   ///< the keyspace `keyspace.name()`
     drain,  ///< moves all replicas away from `node`, so that it can be removed
     /// Waits until the drained `node` has left the cluster, and responds with group 0's serialized
@@ -85,8 +87,8 @@ struct keyspace_admin {
     /// Fails with invalid_command if the node is not being drained.
     await_removal,
     cancel_drain,  ///< keeps `node` in the cluster; does nothing unless it is draining
-    /// Raises the number of shards to `keyspace.shards()`, or doubles it if that is 0. `force` overrides a worker of an
-    /// earlier release.
+    /// Raises the number of shards to `keyspace.shards()`. If that is 0, it waits for the split in progress, or else
+    /// doubles the number. `force` overrides a worker of an earlier release. After an error, some doublings may be done.
     split,
     cancel_split,  ///< gives up the doublings that are not yet ordered
   };

@@ -71,13 +71,16 @@ public:
       return why_lost(row_, nodes_);
     if (row_.dropping())
       return row_.ended() ? "it has ended, and waits for the other shards to end" : "it is ending";
+    if (is_taking_over(row_, map_))
+      return "splitting: it takes over from shard " + std::to_string(row_.shard() / 2) + " of " +
+             std::to_string(row_.shards() / 2);
     if (!is_stable(row_))
       return move_obstacle();
     if (const auto leaving = targets([&](node_id id) { return is_leaving(id); }); !leaving.empty())
       return "waiting for a node that can take over from " + listed(leaving);
     const auto have = static_cast<std::uint32_t>(row_.target_size());
     if (have == replicas_)
-      return {};
+      return row_.pruning() ? "splitting: it erases the keys of its sibling" : "";
     return "it has " + std::to_string(have) + " of " + std::to_string(replicas_) + " replicas; waiting for " +
            (have < replicas_ ? "a node that can take one" : "a plan");
   }
@@ -151,6 +154,40 @@ void apply_health(shard_placement& out, const shards::Shard& row, shard_health h
   out.health = std::move(health);
 }
 
+/// The step at which the split of `keyspace`, whose shards are `described`, stands.
+split_status split_step_of(const keyspace_entry& keyspace, const keyspace_status& described,
+                           const shard_map& map, const capacity_status& capacity) {
+  const auto goal = described.split.shards;
+  const auto about = [&](const shard_placement& shard) {
+    return "shard " + std::to_string(shard.shard) + ": " + shard.why;
+  };
+  const auto count = [&](auto matches, const std::string& what) {
+    const auto found =
+        std::ranges::count_if(keyspace.shards, [&](const shard_row& row) { return matches(*row); });
+    return found == 0
+               ? ""
+               : std::to_string(found) + " of " + std::to_string(keyspace.shards.size()) + " shards " + what;
+  };
+  if (const auto down = std::ranges::find(described.shards, false, &shard_placement::available);
+      down != described.shards.end())
+    return {goal, about(*down), true};
+  if (auto why = count([&](const auto& row) { return is_taking_over(row, map); }, "have yet to take over");
+      !why.empty())
+    return {goal, why + (described.split_refusal.empty() ? "" : "; refused: " + described.split_refusal)};
+  for (const auto& row : keyspace.shards)
+    if (!is_stable(*row))
+      return {goal, "a move must finish first; " + about(described.shards[row->shard()])};
+  if (auto why =
+          count([](const auto& row) { return row.pruning(); }, "have yet to erase their siblings' keys");
+      !why.empty())
+    return {goal, std::move(why)};
+  if (auto why = count([](const auto& row) { return !row.prepared(); }, "have yet to prepare"); !why.empty())
+    return {goal, std::move(why)};
+  if (auto why = capacity.why_cannot_double(keyspace, true); !why.empty())
+    return {goal, "waiting for room: " + why, !capacity.why_cannot_double(keyspace, false).empty()};
+  return {goal, "all shards are prepared"};
+}
+
 }  // namespace
 
 keyspace_status status_of(const keyspace_entry& keyspace, const shard_view& view) {
@@ -164,11 +201,13 @@ keyspace_status status_of(const keyspace_entry& keyspace, const shard_view& view
     if (health.available && !shard.available)
       shard.why = row_examiner{row, out.replicas, *view.map, judge.nodes()}.obstacle();
     apply_health(shard, row, std::move(health));
-    if (!shard.stable && is_stable(row) && !row.lost() && !row.dropping())
+    if (!shard.stable && is_stable(row) && !row.lost() && !row.dropping() && !row.pruning())
       if (const auto why = capacity.why_shard_waits(row); !why.empty())
         shard.why += "; " + why;
   }
-  out.stable = std::ranges::all_of(out.shards, &shard_placement::stable);
+  if (out.split.shards != 0)
+    out.split = split_step_of(keyspace, out, *view.map, capacity);
+  out.stable = out.split.shards == 0 && std::ranges::all_of(out.shards, &shard_placement::stable);
   return out;
 }
 
@@ -180,10 +219,14 @@ keyspace_status status_of(const keyspace_entry& keyspace, const shard_map& map, 
   out.protocol = settings.protocol();
   out.replicas = settings.replicas();
   out.dropping = settings.dropping();
+  out.auto_shards = settings.auto_shards();
+  out.split_refusal = settings.split_refusal();
+  if (!settings.dropping() && map.is_splitting(keyspace))
+    out.split.shards = std::max(settings.shards(), settings.split_to());
   const auto nodes = nodes_in(record);
   for (const auto& row : keyspace.shards)
     out.shards.push_back(row_examiner{*row, settings.replicas(), map, nodes}.status());
-  out.stable = std::ranges::all_of(out.shards, &shard_placement::stable);
+  out.stable = out.split.shards == 0 && std::ranges::all_of(out.shards, &shard_placement::stable);
   return out;
 }
 

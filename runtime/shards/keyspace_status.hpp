@@ -18,14 +18,23 @@ struct shard_placement {
   shard_health health = {};          ///< empty unless the status was made from a view
 };
 
+struct split_status {
+  std::uint32_t shards = 0;  ///< the number to reach; 0 if the keyspace is not splitting
+  std::string why = {};      ///< the present step; empty unless the status was made from a view
+  bool blocked = false;      ///< that step lacks a majority or room
+};
+
 struct keyspace_status {
   std::string name;
   std::string machine;
   std::string protocol;
   std::uint32_t replicas = 0;
-  bool stable = false;  ///< all its shards are
+  bool stable = false;  ///< all its shards are, and it is not splitting
   bool dropping = false;
   std::vector<shard_placement> shards;
+  bool auto_shards = false;
+  split_status split = {};
+  std::string split_refusal = {};  ///< why the last split was given up
 };
 
 /// A keyspace of a node's configuration that has not been created yet.

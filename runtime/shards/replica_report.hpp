@@ -39,6 +39,7 @@ struct shard_load {
   std::uint64_t bytes = 0;                           ///< on disk
   std::optional<std::uint64_t> keys = std::nullopt;  ///< unset if the state machine does not count keys
   std::uint64_t writes_per_second = 0;
+  std::uint32_t busy_percent = 0;  ///< of the time, it executes batches off the event loop; in steps of 10
   friend bool operator==(const shard_load&, const shard_load&) = default;
 };
 
@@ -56,6 +57,7 @@ struct node_room {
   std::optional<std::uint64_t> free_bytes = std::nullopt;    ///< for further replicas
   std::optional<std::uint32_t> replicas_max = std::nullopt;  ///< including those that it has
   std::optional<std::uint64_t> excess_bytes = std::nullopt;  ///< of replicas, which a full node must shed
+  std::uint32_t cores = 0;                                   ///< that its process may use; 0: unknown
   friend bool operator==(const node_room&, const node_room&) = default;
 };
 

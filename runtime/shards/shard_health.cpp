@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/shards/shard_health.hpp"
 
+#include "runtime/shards/shard_ancestry.hpp"
 #include "runtime/shards/shard_room.hpp"
 
 #include <algorithm>
@@ -13,10 +14,26 @@ namespace {
 void raise_load(std::optional<shard_load>& largest, const shard_load& load) {
   const auto before = largest.value_or(shard_load{});
   largest = {std::max(before.bytes, load.bytes), std::max(before.keys, load.keys),
-             std::max(before.writes_per_second, load.writes_per_second)};
+             std::max(before.writes_per_second, load.writes_per_second),
+             std::max(before.busy_percent, load.busy_percent)};
+}
+
+void halve_load(std::optional<shard_load>& load) {
+  if (!load)
+    return;
+  load->bytes /= 2;
+  load->busy_percent /= 2;
+  load->writes_per_second /= 2;
+  if (load->keys)
+    *load->keys /= 2;
 }
 
 }  // namespace
+
+bool is_taking_over(const shards::Shard& row, const shard_map& map) {
+  const auto parent = row.parent() != 0 ? map.find(group_id{row.parent()}) : nullptr;
+  return parent && parent->keyspace() == row.keyspace() && !map.is_succeeded(*parent);
+}
 
 std::string_view to_string(replica_state state) {
   constexpr std::array<std::string_view, 8> names{"starting",    "serving", "catching_up", "copying",
@@ -114,6 +131,17 @@ replica_state shard_judge::state_of(node_id node, bool member, const shards::Sha
 }
 
 shard_health shard_judge::health_of(const shards::Shard& row) const {
+  const auto parent = view_.map->unsealed_parent(row);
+  if (!parent || row.lost() || row.upload() != 0 || row.stable_epoch() > first_epoch_of_child)
+    return own_health_of(row);
+  auto health = own_health_of(*parent);
+  halve_load(health.load);
+  for (auto& one : health.replicas)
+    halve_load(one.load);
+  return health;
+}
+
+shard_health shard_judge::own_health_of(const shards::Shard& row) const {
   const auto newest = newest_epoch_of(row);
   shard_health out;
   std::size_t voting = 0;

@@ -14,6 +14,9 @@ namespace quorate {
 /// Whether a member in this state votes, or is about to.
 [[nodiscard]] bool can_vote(replica_state state);
 
+/// Whether the row is a child whose parent is not succeeded yet. It must stay on the parent's nodes until then.
+[[nodiscard]] bool is_taking_over(const shards::Shard& row, const shard_map& map);
+
 struct replica_health {
   node_id node;
   std::string name;
@@ -45,6 +48,7 @@ public:
   /// `view` must outlive the object.
   explicit shard_judge(const shard_view& view) : view_(view), nodes_(nodes_in(*view.record)) {}
 
+  /// A child whose parent still serves its keys has the parent's health, and half of its load.
   [[nodiscard]] shard_health health_of(const shards::Shard& row) const;
   [[nodiscard]] const cluster_nodes& nodes() const { return nodes_; }
 
@@ -54,6 +58,7 @@ private:
     std::vector<node_id> members;
   };
 
+  [[nodiscard]] shard_health own_health_of(const shards::Shard& row) const;
   [[nodiscard]] const replica_report* report_of(node_id node, const shards::Shard& row) const;
   [[nodiscard]] newest_epoch newest_epoch_of(const shards::Shard& row) const;
   [[nodiscard]] bool is_reachable(node_id node) const;

@@ -32,6 +32,11 @@ std::string keyspace_request_text(const client_request& request) {
 std::string admin_text(const keyspace_admin& request) {
   if (request.what == keyspace_admin::action::cancel_drain)
     return std::to_string(request.id.value) + " cancel the drain of " + request.node;
+  if (request.what == keyspace_admin::action::cancel_split)
+    return std::to_string(request.id.value) + " cancel the split of " + request.keyspace.name();
+  if (request.what == keyspace_admin::action::split)
+    return std::to_string(request.id.value) + " split " + request.keyspace.name() + " into " +
+           std::to_string(request.keyspace.shards()) + (request.force ? " force" : "");
   const auto what = request.what == keyspace_admin::action::put     ? " put " + request.keyspace.name()
                     : request.what == keyspace_admin::action::drop  ? " drop " + request.keyspace.name()
                     : request.what == keyspace_admin::action::drain ? " drain " + request.node

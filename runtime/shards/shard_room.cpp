@@ -29,6 +29,17 @@ std::uint64_t shard_bytes(const shards::Shard& row, const reports_by_node& repor
   return running > 0 ? running : stopped;
 }
 
+std::uint32_t fewest_cores(const shard_view& view) {
+  std::uint32_t fewest = 0;
+  for (const auto& [id, node] : nodes_in(*view.record)) {
+    const auto report = view.reports.find(id);
+    const auto cores = node->holds_shards() && report != view.reports.end() ? report->second->room.cores : 0;
+    if (cores != 0 && (fewest == 0 || cores < fewest))
+      fewest = cores;
+  }
+  return fewest;
+}
+
 bool majority_has_room(std::span<const node_id> members, group_id group, disk_level refused_from,
                        const health_by_node& health, const reports_by_node& reports, node_id without) {
   const auto able = std::ranges::count_if(members, [&](node_id node) {

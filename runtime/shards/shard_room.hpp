@@ -22,6 +22,9 @@ namespace quorate {
 /// The size of the shard's largest member that runs, or else of its largest stopped one; 0 without reports.
 [[nodiscard]] std::uint64_t shard_bytes(const shards::Shard& row, const reports_by_node& reports);
 
+/// The cores of the smallest node that holds shards and has reported them; 0 if none has.
+[[nodiscard]] std::uint32_t fewest_cores(const shard_view& view);
+
 /// Whether a majority of `members` can store further commands: each is reachable, has a disk below `refused_from`, and a
 /// replica that is neither stopped nor quarantined. `without` does not count. Unknown nodes are taken to be able.
 ///

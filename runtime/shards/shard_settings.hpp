@@ -29,6 +29,11 @@ struct shard_settings {
   duration give_up_after = std::chrono::seconds{30};  ///< a move whose destination is unheard
   duration removal_delay{};  ///< for which a drained node fails its readiness probe before it is removed
   plan_gate may_follow_plan = {};
+  /// A keyspace with `auto_shards` splits when it has needed more shards for this long,
+  duration split_after = std::chrono::minutes{10};
+  duration split_interval = std::chrono::hours{1};  ///< and has not doubled for this long
+  /// A succeeded parent answers repeated requests for this long, which must cover the longest life of a call.
+  duration keep_parents_for = std::chrono::seconds{70};
 };
 
 }  // namespace quorate
