@@ -6,10 +6,12 @@
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/members/member_features.hpp"
 #include "runtime/placement/cluster_state.hpp"
+#include "runtime/placement/split_request.hpp"
 #include "runtime/shards/drain_cancellation.hpp"
 #include "runtime/shards/map_commands.hpp"
 #include "runtime/shards/map_identity.hpp"
 #include "runtime/shards/pool_members.hpp"
+#include "runtime/shards/shard_ancestry.hpp"
 #include "runtime/shards/shard_room.hpp"
 
 #include <algorithm>
@@ -82,6 +84,36 @@ std::string limit_of(const node_state& node, std::uint64_t keyspace_bytes) {
   return {};
 }
 
+failure unknown_keyspace_failure(const std::string& name) {
+  return {errc::no_such_keyspace,
+          "there is no keyspace " + quoted(name) + "; see `quorate keyspace list` or GET /keyspaces"};
+}
+
+/// A node that has not described itself yet is taken to hold shards.
+std::uint32_t one_shard_per_node(const wire::Epoch& record) {
+  const auto holders = std::ranges::count_if(nodes_in(record), [](const auto& node) {
+    return node.second->zone().empty() || node.second->holds_shards();
+  });
+  return std::clamp(static_cast<std::uint32_t>(holders), std::uint32_t{1}, limits::shards_max);
+}
+
+status check_lasting_settings(const shards::Keyspace& existing, const shards::Keyspace& wanted) {
+  const auto lead =
+      "the keyspace " + quoted(existing.name()) + " exists with " + counted(existing.shards(), "shard");
+  if (existing.machine() != wanted.machine())
+    return failure{errc::keyspace_exists, lead + " and the machine " + quoted(existing.machine()) +
+                                              ", which cannot change; use another name, or drop it first"};
+  if (existing.shards() == wanted.shards())
+    return {};
+  const auto can_reach = descends_from(wanted.shards(), existing.shards());
+  return failure{errc::keyspace_exists,
+                 lead + ", which this request cannot change; " +
+                     (can_reach ? "run" : "use another name, drop it first, or double them with") +
+                     " `quorate keyspace split " + existing.name() +
+                     (can_reach ? " --shards=" + std::to_string(wanted.shards()) : "") +
+                     "` or POST /keyspaces/" + existing.name() + "/split"};
+}
+
 /// The decisions for one request.
 class admin_judge {
 public:
@@ -93,6 +125,9 @@ public:
       return {failure{errc::not_spoken, level_required("A keyspace", shards_level)}, record_arrives_within};
     if (configured && map_.was_used(asked.name()))
       return {};
+    if (asked.auto_shards() && view_.record->level() < shard_split_level)
+      return {failure{errc::not_spoken, level_required("A keyspace with shards = auto", shard_split_level)},
+              record_arrives_within};
     const auto* existing = map_.find(asked.name());
     if (existing != nullptr && existing->settings.dropping())
       return {failure{errc::keyspace_exists,
@@ -109,17 +144,28 @@ public:
   [[nodiscard]] admin_decision drop(const std::string& name, bool force) const {
     const auto* existing = map_.find(name);
     if (existing == nullptr)
-      return {failure{errc::no_such_keyspace, "there is no keyspace " + quoted(name) +
-                                                  "; see `quorate keyspace list` or GET /keyspaces"}};
+      return {unknown_keyspace_failure(name)};
     shards::Command command;
     command.mutable_drop()->set_name(name);
     command.mutable_drop()->set_created(existing->settings.created());
     // A shard without replicas can never report its end, and one that is being restored has no clients to stop.
     const auto has_no_replica = [](const shard_row& row) { return row->lost() && row->target().empty(); };
-    const auto is_idle = [](const shard_row& row) { return row->upload() != 0 || row->ended(); };
+    const auto is_idle = [&](const shard_row& row) {
+      return (row->upload() != 0 || row->ended()) && !map_.unsealed_parent(*row);
+    };
     command.mutable_drop()->set_force(force || std::ranges::any_of(existing->shards, has_no_replica) ||
                                       std::ranges::all_of(existing->shards, is_idle));
     return {std::move(command)};
+  }
+
+  [[nodiscard]] admin_decision split(const keyspace_admin& request) const {
+    const auto* existing = map_.find(request.keyspace.name());
+    if (existing == nullptr)
+      return {unknown_keyspace_failure(request.keyspace.name())};
+    if (view_.record->level() < shard_split_level)
+      return {failure{errc::not_spoken, level_required("Splitting a keyspace", shard_split_level)},
+              record_arrives_within};
+    return decide_split(request, *existing, view_, nodes_);
   }
 
   [[nodiscard]] admin_decision cancel_drain(const std::string& name) const {
@@ -287,7 +333,8 @@ private:
 
   [[nodiscard]] admin_decision change(const shards::Keyspace& before, const shards::Keyspace& after) const {
     const auto grows = after.replicas() > before.replicas();
-    if (!grows && after.replicas() == before.replicas() && after.protocol() == before.protocol())
+    if (!grows && after.replicas() == before.replicas() && after.protocol() == before.protocol() &&
+        after.auto_shards() == before.auto_shards())
       return {};
     for (const auto& node : nodes_)
       if (node.can_run(before) && !node.can_run(after) &&
@@ -321,7 +368,7 @@ std::variant<shards::Keyspace, failure> settings_for(const shards::Keyspace& ask
   if (existing != nullptr) {
     keyspace = *existing;
   } else {
-    keyspace.set_shards(keyspace_defaults::shards);
+    keyspace.set_shards(asked.auto_shards() ? one_shard_per_node(record) : keyspace_defaults::shards);
     keyspace.set_replicas(keyspace_defaults::replicas);
     keyspace.set_machine(std::string{keyspace_defaults::machine});
     keyspace.set_protocol(record.protocol());
@@ -343,6 +390,8 @@ std::variant<shards::Keyspace, failure> settings_for(const shards::Keyspace& ask
   keyspace.set_name(asked.name());
   if (asked.shards() != 0)
     keyspace.set_shards(asked.shards());
+  if (asked.auto_shards() || asked.shards() != 0)
+    keyspace.set_auto_shards(asked.auto_shards());
   if (asked.replicas() != 0)
     keyspace.set_replicas(asked.replicas());
   if (!asked.machine().empty())
@@ -355,12 +404,8 @@ std::variant<shards::Keyspace, failure> settings_for(const shards::Keyspace& ask
     return *std::move(wrong);
   if (auto wrong = resolve_setting(*keyspace.mutable_protocol(), protocols, "protocol"))
     return *std::move(wrong);
-  if (existing != nullptr &&
-      (existing->shards() != keyspace.shards() || existing->machine() != keyspace.machine()))
-    return failure{errc::keyspace_exists, "the keyspace " + quoted(asked.name()) + " exists with " +
-                                              counted(existing->shards(), "shard") + " and the machine " +
-                                              quoted(existing->machine()) +
-                                              ", which cannot change; use another name, or drop it first"};
+  if (auto wrong = existing != nullptr ? check_lasting_settings(*existing, keyspace) : status{})
+    return *std::move(wrong);
   if (existing == nullptr || existing->protocol() != keyspace.protocol())
     set_protocol_options(keyspace, record, setup);
   if (existing == nullptr && record.level() >= keyspace_identity_level)
@@ -385,7 +430,7 @@ admin_decision decide_admin(const keyspace_admin& request, bool configured, cons
     return judge.cancel_drain(request.node);
   case keyspace_admin::action::split:
   case keyspace_admin::action::cancel_split:
-    break;
+    return judge.split(request);
   case keyspace_admin::action::await_removal:
     break;
   }

@@ -18,6 +18,7 @@ struct admin_decision {
   /// node has only just started.
   duration worth_waiting{0};
   bool uses_health = false;  ///< it depends on which nodes are unheard or full
+  bool is_ordered = false;   ///< the map has the command already, so only its result is awaited
 };
 
 /// `configured`: the request creates a keyspace of the configuration file.

@@ -160,6 +160,11 @@ std::vector<node_state> node_states(const shard_view& view, const planner_setup&
     if (const auto report = view.reports.find(id); report != view.reports.end())
       nodes.back().report = report->second;
   }
+  for (const auto& parent : view.map->parents())
+    for (const auto& holder : parent->holders())
+      if (const auto found = std::ranges::lower_bound(nodes, node_id{holder.id()}, {}, &node_state::id);
+          found != nodes.end() && found->id.value == holder.id())
+        ++found->parents;
   // When this many are unheard, the network is a likelier cause than their disks, and copying would overload
   // the rest.
   const auto unheard = static_cast<std::size_t>(std::ranges::count_if(nodes, &node_state::unheard));
@@ -179,9 +184,11 @@ std::vector<placement_node> placement_nodes(std::span<const node_state> nodes) {
   out.reserve(nodes.size());
   for (const auto& node : nodes) {
     const auto room = node.room();
+    // Parents take room, but do not count for balance: replicas would move away for a minute, and then back.
+    const std::size_t limit = room.replicas_max.value_or(limits::replicas_of_node_max);
     // A full node that does not say by how much sheds all that it can.
     out.push_back({node.id, node.is_described() ? node.described->zone() : node.described->name(),
-                   node.standing, room.replicas_max.value_or(limits::replicas_of_node_max), room.free_bytes,
+                   node.standing, limit - std::min(limit, node.parents), room.free_bytes,
                    node.full ? room.excess_bytes.value_or(UINT64_MAX) : 0});
   }
   return out;
@@ -210,12 +217,22 @@ std::vector<placement_keyspace> placement_of(const shard_map& map, std::span<con
         shard.target.emplace_back(node.id());
       for (const auto id : row->stable_members())
         shard.members.emplace_back(id);
-      shard.fixed = row->lost() || row->dropping();
+      shard.fixed = row->lost() || row->dropping() || is_taking_over(*row, map);
+      shard.pinned = row->pruning();
       shard.bytes = shard_bytes(*row, reports);
       shard.outdated = outdated_replicas(*row, keyspace.settings.replicas(), shard.bytes, nodes, reports);
     }
   }
   return out;
+}
+
+bool is_barred_until_measured(const shards::Shard& row, std::span<const node_state> nodes,
+                              const reports_by_node& reports) {
+  const auto is_limited_destination = [&](const node_state& node) {
+    return node.standing == node_standing::open && node.room().free_bytes && !is_target(row, node.id);
+  };
+  return shard_bytes(row, reports) == 0 && is_size_awaited(row, nodes, reports) &&
+         std::ranges::any_of(nodes, is_limited_destination);
 }
 
 std::vector<std::string> features_for(const shards::Keyspace& keyspace, const wire::Epoch& record) {

@@ -5,6 +5,7 @@
 #include "runtime/placement/move_history.hpp"
 #include "runtime/placement/placement.hpp"
 #include "runtime/placement/planner_setup.hpp"
+#include "runtime/shards/shard_health.hpp"
 #include "runtime/shards/shard_view.hpp"
 
 namespace quorate {
@@ -19,6 +20,7 @@ struct node_state {
   bool unreachable = false;  ///< from this node only, or not for long enough to be unheard
   node_standing standing = node_standing::absent;
   shared_report report = nullptr;  ///< its last one, if any
+  std::size_t parents = 0;         ///< its replicas of shards that were split, which never move
 
   /// Whether it has recorded its zone and its machines. A node does so shortly after it joins or the level
   /// reaches 5.
@@ -39,9 +41,14 @@ using unheard_durations = std::map<node_id, duration>;
 /// The keyspace without its shards.
 [[nodiscard]] placement_keyspace placement_of(const shards::Keyspace& keyspace,
                                               std::span<const node_state> nodes);
-/// The map's keyspaces in its order. Shards that are lost or ending are fixed.
+/// The map's keyspaces in its order. Shards that are lost, ending or taking over from a parent are fixed, and
+/// those that have yet to prune are pinned.
 [[nodiscard]] std::vector<placement_keyspace> placement_of(const shard_map& map,
                                                            std::span<const node_state> nodes);
+
+/// Whether a move of the shard may be held back until its size is reported.
+[[nodiscard]] bool is_barred_until_measured(const shards::Shard& row, std::span<const node_state> nodes,
+                                            const reports_by_node& reports);
 
 /// The value that shards::Keyspace::features should have. All running nodes have these, or they could not
 /// follow group 0.

@@ -256,7 +256,7 @@ void placer::fill(shard& s) {
 }
 
 void placer::spread(shard& s) {
-  while (!s.target.empty()) {
+  while (!s.target.empty() && !s.given->pinned) {
     const auto from = best_removal(s, true);
     const auto crowd = in_zone(s, nodes_[from].zone);
     if (crowd < 2 || !may_give(from))
@@ -323,7 +323,7 @@ void placer::shed(std::size_t n) {
 
 bool placer::may_move(const hop& h, const keyspace* only) const {
   const auto& s = *h.replica;
-  if (s.given->fixed || !may_take(s, h.to))
+  if (s.given->fixed || s.given->pinned || !may_take(s, h.to))
     return false;
   if (only == nullptr && s.of->held[h.from].size() <= s.of->held[h.to].size())
     return false;

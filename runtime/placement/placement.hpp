@@ -39,6 +39,7 @@ struct placement_shard {
   std::set<node_id> barred = {};      ///< nodes to which it is not copied, or no longer
   /// Stopped members that the shard can do without, and how many bytes a new copy would save on each.
   std::map<node_id, std::uint64_t> outdated = {};
+  bool pinned = false;  ///< it is repaired, but not moved for the sake of balance or zones
   friend bool operator==(const placement_shard&, const placement_shard&) = default;
 };
 

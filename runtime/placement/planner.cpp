@@ -4,6 +4,7 @@
 #include "actors/bytes.hpp"
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/placement/cluster_state.hpp"
+#include "runtime/placement/split_request.hpp"
 #include "runtime/shards/drain_cancellation.hpp"
 #include "runtime/shards/pool_members.hpp"
 
@@ -223,7 +224,9 @@ void planner::advance(job& one, out& o) {
   if (!view_ || view_->map->version() < one.version)
     return;
   if (one.at == job::stage::writing) {
-    if (was_cancelled(one.command, *view_)) {
+    if (one.request.what == keyspace_admin::action::split) {
+      await_split(one, o);
+    } else if (was_cancelled(one.command, *view_)) {
       auto cancelled = removal_cancelled(one.request.node);
       one.in_doubt = false;
       finish(one, cancelled.code, std::move(cancelled.message), o);
@@ -253,6 +256,15 @@ void planner::await_removal(job& one, out& o) {
     finish(one, errc::ok, std::string{keyspace_change_continues}, o);
 }
 
+void planner::await_split(job& one, out& o) {
+  auto result = result_of_split(one.command.split(), *view_->map);
+  if (!result)
+    return;
+  one.in_doubt = false;
+  auto outcome = std::move(*result).value_or(failure{errc::ok, {}});
+  finish(one, outcome.code, std::move(outcome.message), o);
+}
+
 void planner::decide(job& one, out& o) {
   // Each new keyspace is placed around the previous one.
   const auto creates = [](const job& other) {
@@ -278,7 +290,13 @@ void planner::decide(job& one, out& o) {
   }
   if (auto* command = std::get_if<shards::Command>(&decision.outcome)) {
     one.command = std::move(*command);
-    write(one, o);
+    // A second decision about a request without a count must not double again.
+    if (one.command.has_split())
+      one.request.keyspace.set_shards(one.command.split().shards());
+    if (!decision.is_ordered)
+      return write(one, o);
+    one.at = job::stage::writing;
+    await_split(one, o);
   } else if (auto* wrong = std::get_if<failure>(&decision.outcome)) {
     finish(one, wrong->code, std::move(wrong->message), o);
   } else {
@@ -315,7 +333,8 @@ void planner::on_reply(job& one, const client_reply& reply, out& o) {
 void planner::expire(job& one, out& o) {
   const auto writing = one.at == job::stage::writing;
   if (writing && !one.awaited) {
-    const auto continues = one.command.has_drop() || one.command.has_drain();
+    const auto continues = one.command.has_drop() || one.command.has_drain() ||
+                           one.request.what == keyspace_admin::action::split;
     return finish(one, errc::ok, continues ? std::string{keyspace_change_continues} : "", o);
   }
   one.in_doubt = one.in_doubt || writing;
@@ -417,19 +436,26 @@ void planner::plan(out& o) {
   const auto delay = takeover_per_rank * planner_rank(nodes, *view_->record, setup_.self);
   next = std::min(next, remove_drained(nodes, delay, o));
 
-  if (auto wanted = make_plan(*view_, nodes, history_)) {
+  auto split = splits_.look(*view_, nodes, setup_.shards, now, o.wall_time());
+  next = std::min(next, split.next);
+
+  if (auto wanted = make_plan(*view_, nodes, history_); wanted || split.due) {
     const auto placed = view_->map->head().placed();
     if (!due_ || due_->second != placed)
       due_ = {now, placed};
     if (now < due_->first + delay) {
       next = std::min(next, due_->first + delay);
-    } else {
+    } else if (wanted) {
       if (!wanted->moves().empty())
         o.note(severity::info,
                "proposing new targets for " + std::to_string(wanted->moves_size()) + " shards");
       shards::Command command;
       *command.mutable_plan() = std::move(*wanted);
       planning_ = submit(&command, own_command_timeout, {}, o);
+    } else if (split.due) {
+      o.note(severity::info, split.due->description);
+      splits_.submitted(split.due->command, *view_->map, now);
+      planning_ = submit(&split.due->command, own_command_timeout, {}, o);
     }
   } else {
     due_.reset();

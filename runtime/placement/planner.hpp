@@ -7,6 +7,7 @@
 #include "runtime/messages/local_messages.hpp"
 #include "runtime/placement/admin_decision.hpp"
 #include "runtime/placement/cluster_state.hpp"
+#include "runtime/placement/split_planner.hpp"
 #include "runtime/shards/keyspace_messages.hpp"
 
 #include <list>
@@ -15,12 +16,12 @@ namespace quorate {
 
 /// Submits all commands for the shard map through group 0's edge. At any node it serves operators' requests,
 /// creates the keyspaces of the configuration and passes on the reconciler's reports. At a member of group 0
-/// it also plans moves, records which nodes are unheard or full, and removes nodes that have been drained.
+/// it also plans moves and splits, records which nodes are unheard or full, and removes nodes that have been drained.
 ///
 /// Every member computes the same plan. The first reachable member proposes it at once, and each other one
 /// only if the map has not changed after a delay that grows with its rank.
 /// Invariant: each request gets one response. An error other than unknown_outcome means that it changed
-/// nothing.
+/// nothing, except that a split may have made some of its doublings.
 /// Durability: none. A plan depends only on the map and on the nodes, so any member can continue the work.
 class planner {
 public:
@@ -74,6 +75,7 @@ private:
   void begin(keyspace_admin request, bool configured, out& o);
   void advance(job& one, out& o);
   void await_removal(job& one, out& o);
+  void await_split(job& one, out& o);
   void decide(job& one, out& o);
   void write(job& one, out& o);
   void on_reply(job& one, const client_reply& reply, out& o);
@@ -101,6 +103,7 @@ private:
 
   std::map<node_id, time_point> unheard_since_;
   move_history history_;
+  split_planner splits_;
   std::optional<time_point> plan_at_;  ///< when the timer for planning fires
   std::optional<token> planning_;
   /// Since when a plan has been due, and shards::Head::placed at that time.
