@@ -51,7 +51,7 @@ constexpr const char* help_footer = R"(Config file keys (* required):
       voters  how many of the first nodes vote; default 3, or count if that is lower
   cluster.keyspaces                   list of sharded state machines, created once there are enough nodes:
       name*     keyspace name
-      shards    number of shards; default 12
+      shards    number of shards, or "auto" to split as the cluster grows; default 12
       replicas  nodes per shard; default 3
       machine   state machine; default "key_value"
       protocol  consensus protocol; defaults to the cluster's
@@ -74,6 +74,8 @@ constexpr const char* help_footer = R"(Config file keys (* required):
   cluster.timeouts.heartbeat          heartbeat interval; default 100ms
   cluster.timeouts.suspect            silence after which a node is considered unreachable; default 1s
   cluster.timeouts.rules              maximum age of the access rules for keyspace requests; default 10s
+  cluster.timeouts.split-after        how long an "auto" keyspace needs more shards first; default 10min
+  cluster.timeouts.split-interval     minimum time between its splits; default 1h
   cluster.etcd.progress               interval of progress notifications to etcd watchers; default 5s
   cluster.limits.link-bytes           maximum bytes in flight to one peer; default 16777216
   cluster.limits.requests-in-flight   maximum concurrent client requests; default 4096

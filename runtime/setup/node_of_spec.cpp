@@ -49,6 +49,8 @@ shard_settings shards_of_spec(const cluster_spec& spec, const node_spec& self,
   settings.move_bytes = spec.limits.move_bytes;
   settings.removal_delay = spec.observe.shutdown_delay;
   settings.rules_valid_for = spec.timeouts.rules;
+  settings.split_after = spec.timeouts.split_after;
+  settings.split_interval = spec.timeouts.split_interval;
   for (const auto& wanted : spec.keyspaces)
     settings.keyspaces.push_back(keyspace_of_spec(wanted));
   return settings;
@@ -59,7 +61,8 @@ shard_settings shards_of_spec(const cluster_spec& spec, const node_spec& self,
 shards::Keyspace keyspace_of_spec(const keyspace_spec& wanted) {
   shards::Keyspace keyspace;
   keyspace.set_name(wanted.name);
-  keyspace.set_shards(wanted.shards);
+  keyspace.set_shards(wanted.auto_shards ? 0 : wanted.shards);
+  keyspace.set_auto_shards(wanted.auto_shards);
   keyspace.set_replicas(wanted.replicas);
   keyspace.set_machine(wanted.machine);
   keyspace.set_protocol(wanted.protocol);

@@ -53,6 +53,8 @@ struct keyspace_spec {
   std::uint32_t replicas = keyspace_defaults::replicas;
   std::string machine = std::string{keyspace_defaults::machine};
   std::string protocol = {};  ///< empty: the cluster's
+  /// Instead of having `shards`, it begins with one shard per node, and splits when it needs more.
+  bool auto_shards = false;
   friend bool operator==(const keyspace_spec&, const keyspace_spec&) = default;
 };
 
@@ -90,6 +92,9 @@ struct spec_timeouts {
       std::chrono::seconds{10};  ///< how old the access rules may be that admit a keyspace request
   /// How long a member's old disk must be silent before its empty one is accepted; at least `suspect`.
   duration replace_empty = std::chrono::seconds{30};
+  /// How long a keyspace with `auto_shards` must have needed more shards before it splits.
+  duration split_after = std::chrono::minutes{10};
+  duration split_interval = std::chrono::hours{1};  ///< the least time between two such splits
 };
 
 struct spec_limits {

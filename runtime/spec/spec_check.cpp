@@ -98,6 +98,8 @@ caf::settings cluster_values(const cluster_spec& spec) {
   set_value(section("timeouts"), "suspect", spec.timeouts.suspect);
   if (spec.timeouts.replace_empty != spec_timeouts{}.replace_empty)
     set_value(section("timeouts"), "replace-empty", spec.timeouts.replace_empty);
+  set_value(section("timeouts"), "split-after", spec.timeouts.split_after);
+  set_value(section("timeouts"), "split-interval", spec.timeouts.split_interval);
   set_value(section("etcd"), "progress", spec.etcd.progress);
 
   const auto& limits = spec.limits;

@@ -29,6 +29,11 @@ bool has_variable(const std::string& path, value_kind kind, std::string_view tex
   return text.find("${") != std::string_view::npos;
 }
 
+/// Whether the key takes "auto" besides a number. Its reader checks the text.
+bool may_be_auto(const std::string& path) {
+  return pattern_of(path) == "cluster.keyspaces[].shards";
+}
+
 /// Returns `text` as a value of this kind, or as a string if it is none.
 caf::config_value typed_value(const std::string& text, value_kind kind) {
   if (std::int64_t whole = 0;
@@ -62,7 +67,7 @@ status spec_reader::expand_value(const std::string& path, const std::string& tex
   }
   const auto kind = *kind_of_key(pattern_of(path));
   auto value = typed_value(expanded, kind);
-  if (!is_of(value, kind))
+  if (!is_of(value, kind) && !may_be_auto(path))
     return fail(path, "must be " + std::string{described(kind)} + ", not " + quoted(expanded));
   replace_value(path, std::move(value));
   return {};
@@ -79,6 +84,8 @@ status spec_reader::check_value(const std::string& path, value_kind kind) {
       return {};  // stands for a list of one
     if (has_variable(path, kind, *text))
       return expand_value(path, *text, {});
+    if (may_be_auto(path))
+      return {};
   }
   if (is_of(*value, kind))
     return {};

@@ -70,6 +70,8 @@ constexpr std::array known_keys = {
     known_key{"cluster.timeouts.suspect", value_kind::duration},
     known_key{"cluster.timeouts.rules", value_kind::duration},
     known_key{"cluster.timeouts.replace-empty", value_kind::duration},
+    known_key{"cluster.timeouts.split-after", value_kind::duration},
+    known_key{"cluster.timeouts.split-interval", value_kind::duration},
     known_key{"cluster.tls", value_kind::dictionary},
     known_key{"cluster.tls.ca", value_kind::text},
     known_key{"cluster.tls.certificate", value_kind::text},

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Reads the keyspaces of a spec, and the keys of a node that decide which shards it holds.
 #include "actors/limits.hpp"
+#include "actors/spelling.hpp"
 #include "actors/wording.hpp"
 #include "runtime/spec/spec_keys.hpp"
 #include "runtime/spec/spec_reader.hpp"
@@ -61,8 +62,14 @@ status spec_reader::read_keyspace(const std::string& path) {
                                     std::to_string(twin - earlier.begin()) + "]");
   std::uint64_t shards = keyspace.shards;
   std::uint64_t replicas = keyspace.replicas;
-  if (auto problem = read_number(path + ".shards", 1, limits::shards_max, shards))
+  const auto* count = value_at(path + ".shards");
+  if (const auto* word = count != nullptr ? caf::get_if<std::string>(count) : nullptr) {
+    keyspace.auto_shards = spelling::folded(*word) == "auto";
+    if (!keyspace.auto_shards)
+      return fail(path + ".shards", R"(must be a whole number or "auto", not )" + quoted(*word));
+  } else if (auto problem = read_number(path + ".shards", 1, limits::shards_max, shards)) {
     return problem;
+  }
   if (auto problem = read_number(path + ".replicas", 1, limits::members_max, replicas))
     return problem;
   keyspace.shards = static_cast<std::uint32_t>(shards);

@@ -414,6 +414,10 @@ status spec_reader::read_timeouts() {
     return problem;
   if (auto problem = read_duration("cluster.timeouts.rules", 1s, 24h, out.rules))
     return problem;
+  if (auto problem = read_duration("cluster.timeouts.split-after", 1s, 24h * 30, out.split_after))
+    return problem;
+  if (auto problem = read_duration("cluster.timeouts.split-interval", 1s, 24h * 30, out.split_interval))
+    return problem;
   if (auto problem = read_duration("cluster.etcd.progress", 10ms, 1h, spec_.etcd.progress))
     return problem;
   if (out.suspect < 2 * out.heartbeat)

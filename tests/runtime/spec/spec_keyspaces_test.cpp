@@ -34,6 +34,16 @@ TEST_CASE("a spec's keyspaces have defaults, and accept other spellings") {
   CHECK(own.shards.machines.at(spec.machine)()->name() == "tally");
 }
 
+TEST_CASE("a keyspace with automatic shards names no count, and its two times reach the planner") {
+  const auto spec = spec_of(with_keys(R"(keyspaces = [ { name = "a", shards = "Auto" } ]
+    timeouts { split_after = 2s, split-interval = 3min })"));
+  const auto shards = node_of_spec(spec, spec.nodes[0], disk_id{1}, boot_id{1}).shards;
+  CHECK(shards.keyspaces.at(0).auto_shards());
+  CHECK(shards.keyspaces.at(0).shards() == 0);
+  CHECK(shards.split_after == std::chrono::seconds{2});
+  CHECK(shards.split_interval == std::chrono::minutes{3});
+}
+
 TEST_CASE("every node but a standby holds shards, unless the spec says otherwise") {
   const auto settings = [](const std::string& keys) {
     const auto spec = spec_of(with("name = \"n2\",", "name = \"n2\", " + keys + ","));
@@ -59,6 +69,9 @@ TEST_CASE("a mistake in a spec's keyspaces names the key") {
        "already the name of cluster.keyspaces[0]"},
       {with_keys(R"(keyspaces = [ { name = "a", shards = 0 } ])"),
        "shards: 0 is out of range: must be from 1 to 1024"},
+      {with_keys(R"(keyspaces = [ { name = "a", shards = "many" } ])"),
+       R"(must be a whole number or "auto")"},
+      {with_keys("timeouts { split-after = 1ms }"), "split-after: 1ms is out of range"},
       {with_keys(R"(keyspaces = [ { name = "a", replicas = 10 } ])"), "must be from 1 to 9"},
       {with_keys(R"(keyspaces = [ { name = "a", replica = 1 } ])"), "did you mean replicas?"},
       {with_keys(R"(keyspaces = [ { name = "a", machine = "bank" } ])"), "machine: \"bank\" is not known"},
