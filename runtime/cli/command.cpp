@@ -44,7 +44,7 @@ std::string full_name(const command& parent, const command& wanted) {
 
 std::string misplaced_option_text(const std::string& option, const std::string& subcommand) {
   const auto text = option + " does not apply to " + subcommand;
-  if (option == "--shard" && subcommand == "keyspace create")
+  if (option == "--shard" && (subcommand == "keyspace create" || subcommand == "keyspace split"))
     return text + "; did you mean --shards?";
   if (subcommand.starts_with("snapshot ") || subcommand == "backup create")
     return text + "; use quorate keyspace backup";
@@ -64,6 +64,12 @@ parameter parameter::repeated() const {
 parameter parameter::by_default(std::string_view value) const {
   auto copy = *this;
   copy.fallback = value;
+  return copy;
+}
+
+parameter parameter::implying(std::string_view value) const {
+  auto copy = *this;
+  copy.implied = value;
   return copy;
 }
 

@@ -34,10 +34,12 @@ struct parameter {
   bool is_repeated = false;
   std::uint64_t min = 0;
   std::uint64_t max = UINT64_MAX;
+  std::string_view implied = {};  ///< the value of a numeric option that is given without one
 
   [[nodiscard]] parameter required() const;
   [[nodiscard]] parameter repeated() const;
   [[nodiscard]] parameter by_default(std::string_view value) const;
+  [[nodiscard]] parameter implying(std::string_view value) const;
   [[nodiscard]] parameter between(std::uint64_t low, std::uint64_t high = UINT64_MAX) const;
   [[nodiscard]] parameter suggest(std::string_view words) const;
   [[nodiscard]] parameter one_of(std::string_view words) const;

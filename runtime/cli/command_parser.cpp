@@ -37,6 +37,21 @@ std::vector<std::string> protected_words(const std::vector<std::string>& words) 
   return out;
 }
 
+/// Gives an option its implied value, unless a number follows it.
+std::vector<std::string> with_implied_values(const command& root, std::vector<std::string> words) {
+  const auto* at = &root;
+  for (std::size_t i = 0; i < words.size() && words[i] != "--"; ++i) {
+    if (const auto child = std::ranges::find(at->subcommands, words[i], &command::name);
+        child != at->subcommands.end())
+      at = &*child;
+    const auto option = std::ranges::find(at->accepts, words[i], &parameter::name);
+    const auto has_value = i + 1 < words.size() && words[i + 1].find_first_of("0123456789") == 0;
+    if (option != at->accepts.end() && !option->implied.empty() && !has_value)
+      words[i].append("=").append(option->implied);
+  }
+  return words;
+}
+
 std::string unprotected(const std::string& word) {
   return word.substr(word.starts_with(literal_mark) ? 1 : 0);
 }
@@ -183,7 +198,7 @@ std::optional<invocation> parse_command_line(const command& root, const std::str
   app.set_version_flag("--version", version, "Print the version and commit");
   declare(app, root);
   try {
-    app.parse(protected_words(words));
+    app.parse(protected_words(with_implied_values(root, words)));
   } catch (const CLI::Success& request) {
     const auto& parent = *last_chosen(app, root).second;
     if (const auto rest = app.remaining(true);

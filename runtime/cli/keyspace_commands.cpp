@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The subcommands that create, show and drop keyspaces.
+// The subcommands that create, show, split and drop keyspaces.
+#include "actors/spelling.hpp"
 #include "runtime/cli/command.hpp"
 #include "runtime/cli/confirmation.hpp"
 #include "runtime/cli/keyspace_backup.hpp"
@@ -8,6 +9,7 @@
 #include "runtime/cli/output.hpp"
 #include "runtime/cli/reconfiguration.hpp"
 #include "runtime/cli/verbs.hpp"
+#include "runtime/shards/shard_limits.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -29,6 +31,8 @@ const shard_info* slowest_shard(const keyspace_info& keyspace) {
 }
 
 std::string keyspace_progress(const keyspace_info& keyspace) {
+  if (keyspace.split.shards != 0)
+    return "the keyspace " + keyspace.name + " is " + keyspace.state() + "; " + keyspace.split.why;
   const auto* shard = slowest_shard(keyspace);
   return "the keyspace " + keyspace.name +
          (keyspace.dropping ? " is being dropped" : " is not stable: " + keyspace.state()) +
@@ -62,11 +66,23 @@ table keyspace_rows(const std::vector<keyspace_info>& keyspaces) {
   return rows;
 }
 
+/// Returns "auto" or a number. Throws std::invalid_argument for anything else.
+json shard_setting_in(const std::string& text) {
+  if (spelling::folded(text) == "auto")
+    return "auto";
+  try {
+    return std::stoul(number_value("--shards", "").between(1, limits::shards_max).checked(text));
+  } catch (const std::invalid_argument& wrong) {
+    throw std::invalid_argument{std::string{wrong.what()} + "; it may also be auto"};
+  }
+}
+
 int run_keyspace_create(const invocation& args) {
   auto settings = json::object();
-  for (const std::string field : {"shards", "replicas"})
-    if (args.has("--" + field))
-      settings[field] = args.number("--" + field);
+  if (args.has("--shards"))
+    settings["shards"] = shard_setting_in(args.text("--shards"));
+  if (args.has("--replicas"))
+    settings["replicas"] = args.number("--replicas");
   for (const std::string field : {"machine", "protocol"})
     if (args.has("--" + field))
       settings[field] = args.utf8("--" + field);
@@ -105,6 +121,10 @@ int run_keyspace_show(const invocation& args) {
     print(escaped(keyspace.name + " (" + keyspace.machine + ", " + keyspace.protocol +
                   "): " + keyspace.summary()) +
           "\n\n");
+  if (!args.as_json() && keyspace.split.shards != 0)
+    print_note(keyspace_progress(keyspace));
+  if (!args.as_json() && !keyspace.split.refusal.empty())
+    print_note("the last split was refused: " + keyspace.split.refusal);
   table rows{{"SHARD", "STATE", "MEMBERS", "TARGET", "DETAIL", "BYTES", "KEYS", "WRITES/S"}};
   const auto figure = [](const std::optional<std::uint64_t>& value) {
     return value ? std::to_string(*value) : "-";
@@ -116,6 +136,54 @@ int run_keyspace_show(const invocation& args) {
                     shard.bytes && on_terminal() ? size_text(*shard.bytes) : figure(shard.bytes),
                     figure(shard.keys), figure(shard.writes_per_second)});
   print_listing(args.as_json(), response.body, rows);
+  return done;
+}
+
+/// Polls instead of repeating the request, which would begin a cancelled split again. Without --wait, it looks once.
+reply follow_split(const invocation& args, endpoints& cluster, const std::string& path,
+                   std::uint64_t shards) {
+  for (keyspace_poll poll{args};;) {
+    auto response = ask(cluster, {"GET", path});
+    const auto keyspace = parse_keyspace(parse_object(response.body));
+    const auto& split = keyspace.split;
+    if (std::max<std::uint64_t>(keyspace.shards.size(), split.shards) < shards)
+      throw std::runtime_error{"the keyspace " + keyspace.name + " has " +
+                               count_text(keyspace.shards.size(), "shard") + ", because its split was " +
+                               (split.refusal.empty() ? "cancelled" : "refused: " + split.refusal)};
+    if (split.shards == 0 || keyspace.shards.size() > shards || !args.has("--wait"))
+      return response;
+    poll.pause(keyspace_progress(keyspace), "keep waiting with quorate keyspace split " + keyspace.name +
+                                                " --shards=" + std::to_string(shards) + " --wait");
+  }
+}
+
+reply split_keyspace(const invocation& args, endpoints& cluster, const std::string& path) {
+  auto shards = args.number("--shards");
+  // The request always names the count, so that a retry cannot double again.
+  if (shards == 0) {
+    const auto keyspace = parse_keyspace(parse_object(ask(cluster, {"GET", path}).body));
+    shards = keyspace.split.shards != 0 ? keyspace.split.shards : 2 * keyspace.shards.size();
+    if (shards > limits::shards_max)
+      throw std::runtime_error{"the keyspace " + keyspace.name + " cannot double its " +
+                               count_text(keyspace.shards.size(), "shard") + ": the limit is " +
+                               std::to_string(limits::shards_max)};
+  }
+  const request split{"POST", path + (args.has("--force") ? "/split?force=true" : "/split"),
+                      json{{"shards", shards}}.dump()};
+  ask(cluster, resumable_change(args, split));
+  return follow_split(args, cluster, path, shards);
+}
+
+int run_keyspace_split(const invocation& args) {
+  const auto cancels = args.has("--cancel");
+  if (cancels && (args.has("--shards") || args.has("--force") || args.has("--wait")))
+    throw std::invalid_argument{"--cancel cannot be combined with --shards, --force or --wait"};
+  const auto path = keyspace_path(args.text("name"));
+  auto cluster = args.settings().cluster();
+  if (cancels)
+    ask(cluster, resumable_change(args, {"DELETE", path + "/split"}));
+  const auto response = cancels ? ask(cluster, {"GET", path}) : split_keyspace(args, cluster, path);
+  print_listing(args.as_json(), response.body, keyspace_rows({parse_keyspace(parse_object(response.body))}));
   return done;
 }
 
@@ -193,8 +261,8 @@ void add_keyspace_commands(command& root) {
       "create", "Create a keyspace, or change the replicas or the protocol of an existing one",
       "quorate keyspace create users --shards=12 --replicas=3",
       {name,
-       number_value("--shards", "Number of shards, which cannot change later (default: 12)")
-           .between(1, 1'024),
+       text_value("--shards", "Number of shards, or auto to split as the cluster grows (default: 12)")
+           .suggest("auto"),
        number_value("--replicas", "Number of nodes that hold each shard (default: 3)").between(1, 9),
        text_value("--machine", "State machine (default: key_value)").suggest("key_value append_log services"),
        text_value("--protocol", "Consensus protocol (default: the cluster's)").suggest("mencius paxos raft"),
@@ -205,6 +273,16 @@ void add_keyspace_commands(command& root) {
                "quorate keyspace show users --key='{alice}/cart'",
                {name, text_value("--key", "Show only the shard of this key"), until_stable},
                run_keyspace_show);
+  keyspace.add("split", "Give a keyspace more shards while it serves",
+               "quorate keyspace split users --shards=24 --wait",
+               {name,
+                number_value("--shards", "The present number times 2, 4, 8 or more (default: twice as many)")
+                    .between(1, 1'024),
+                wait("Wait this long, or without a value 10m, until the new shards serve; then exit with 4")
+                    .implying("10m"),
+                flag("--force", "Split even if workers of an earlier release would stop"),
+                flag("--cancel", "Give up the doublings that have not begun")},
+               run_keyspace_split);
   keyspace.add("drop", "Delete a keyspace and all its data; asks first only with -i",
                "quorate keyspace drop -i users",
                {name, wait("Wait this long for all shards to end; then exit with 4").by_default("10m"),

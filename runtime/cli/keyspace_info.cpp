@@ -30,6 +30,12 @@ std::vector<replica_info> replicas_in(const nlohmann::json& shard) {
   return replicas;
 }
 
+split_info split_in(const nlohmann::json& keyspace) {
+  const auto split = keyspace.value("split", nlohmann::json::object());
+  return {split.value("shards", 0U), split.value("why", ""), split.value("blocked", false),
+          keyspace.value("split_refusal", "")};
+}
+
 bool is_impaired(const replica_info& replica) {
   return replica.member && replica.state != "serving" && replica.state != "starting";
 }
@@ -66,6 +72,8 @@ std::string shard_info::state() const {
     return "moving";
   if (std::ranges::any_of(replicas, is_impaired))
     return "degraded";
+  if (is_splitting())
+    return "splitting";
   return why.empty() ? "stable" : "pending";
 }
 
@@ -88,10 +96,14 @@ std::string keyspace_info::state() const {
   for (const auto& one : shards)
     ++counts[one.state()];
   counts.erase("stable");
-  if (counts.empty())
+  if (counts.empty() && split.shards == 0)
     return stable ? "stable" : "pending";
   std::vector<std::string> parts;
-  parts.reserve(counts.size());
+  parts.reserve(counts.size() + 1);
+  if (split.shards != 0) {
+    parts.push_back("splitting into " + std::to_string(split.shards));
+    counts.erase("splitting");
+  }
   for (const auto& [word, count] : counts)
     parts.push_back(std::to_string(count) + " " + word);
   return listed(parts);
@@ -107,8 +119,8 @@ std::string keyspace_info::summary() const {
   parts.reserve(by_node.size());
   for (const auto& [node, count] : by_node)
     parts.push_back(node.second + " " + std::to_string(count));
-  return count_text(shards.size(), "shard") + ", " + count_text(replicas, "replica") + " each, " + state() +
-         "; replicas by node: " + listed(parts);
+  return count_text(shards.size(), "shard") + (auto_shards ? " (auto), " : ", ") +
+         count_text(replicas, "replica") + " each, " + state() + "; replicas by node: " + listed(parts);
 }
 
 std::string keyspace_path(const std::string& name) {
@@ -125,7 +137,10 @@ keyspace_info parse_keyspace(const nlohmann::json& keyspace) {
                     .replicas = keyspace.at("replicas").get<std::uint32_t>(),
                     .stable = keyspace.value("stable", false),
                     .dropping = keyspace.value("dropping", false),
-                    .shards = {}};
+                    .shards = {},
+                    .auto_shards = keyspace.value("auto_shards", false),
+                    .split = split_in(keyspace),
+                    .node_cores = keyspace.value("node_cores", 0U)};
   for (const auto& shard : list_of(keyspace, "shards"))
     out.shards.push_back({.shard = shard.at("shard").get<std::uint32_t>(),
                           .members = node_names_in(shard, "members"),
@@ -135,7 +150,8 @@ keyspace_info parse_keyspace(const nlohmann::json& keyspace) {
                           .replicas = replicas_in(shard),
                           .bytes = figure_in(shard, "bytes"),
                           .keys = figure_in(shard, "keys"),
-                          .writes_per_second = figure_in(shard, "writes_per_second")});
+                          .writes_per_second = figure_in(shard, "writes_per_second"),
+                          .busy_percent = shard.value("busy_percent", 0U)});
   return out;
 }
 

@@ -27,18 +27,28 @@ struct shard_info {
   std::optional<std::uint64_t> bytes = std::nullopt;
   std::optional<std::uint64_t> keys = std::nullopt;
   std::optional<std::uint64_t> writes_per_second = std::nullopt;
+  std::uint64_t busy_percent = 0;
 
   /// Whether a member is starting or catching up.
   [[nodiscard]] bool is_settling() const;
   /// `why`, or else the members that neither serve nor are starting.
   [[nodiscard]] std::string detail() const;
+  /// Whether it is new from a split, and has yet to take over or to prune.
+  [[nodiscard]] bool is_splitting() const { return why.starts_with("splitting:"); }
   /// Whether a replica is being added or removed.
   [[nodiscard]] bool is_moving() const;
-  /// "stable", "moving", "degraded" (a member does not serve), "pending" (any other unfinished change) or
+  /// "stable", "moving", "degraded" (a member does not serve), "splitting", "pending" (any other unfinished change) or
   /// "unavailable".
   [[nodiscard]] std::string state() const;
   /// "shard 3 (n1,n2 -> n1,n4): copying to n4".
   [[nodiscard]] std::string description() const;
+};
+
+struct split_info {
+  std::uint32_t shards = 0;  ///< the number to reach; 0 if the keyspace is not splitting
+  std::string why = {};      ///< the present step
+  bool blocked = false;
+  std::string refusal = {};  ///< why the last split was given up
 };
 
 struct keyspace_info {
@@ -49,10 +59,13 @@ struct keyspace_info {
   bool stable = false;
   bool dropping = false;
   std::vector<shard_info> shards;
+  bool auto_shards = false;
+  split_info split = {};
+  std::uint32_t node_cores = 0;  ///< of the smallest node; known only while a shard is busy
 
   /// Whether all shards are available and placed, and all members on reachable nodes serve.
   [[nodiscard]] bool is_settled() const;
-  /// "stable", "dropping", or counts such as "2 moving, 1 unavailable".
+  /// "stable", "dropping", "splitting into 24", or counts such as "2 moving, 1 unavailable".
   [[nodiscard]] std::string state() const;
   /// "12 shards, 3 replicas each, stable; replicas by node: n1 12, n2 12, n3 12".
   [[nodiscard]] std::string summary() const;

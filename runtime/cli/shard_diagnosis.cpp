@@ -3,6 +3,7 @@
 
 #include "actors/wording.hpp"
 #include "runtime/cli/keyspace_info.hpp"
+#include "runtime/shards/split_rule.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -25,6 +26,28 @@ std::string shards_text(const shard_numbers& shards, const std::string& keyspace
   return count_text(shards.size(), "shard") + " of " + keyspace + " (" + listed(numbers) + ")";
 }
 
+/// Applies the planner's rule to one of `all` keyspaces.
+split_advice split_advice_for(const keyspace_info& keyspace, const std::vector<keyspace_info>& all,
+                              std::size_t nodes) {
+  split_facts facts{keyspace.replicas, nodes};
+  facts.cores = keyspace.node_cores;
+  for (const auto& shard : keyspace.shards) {
+    facts.bytes.push_back(shard.is_splitting() ? 0 : shard.bytes.value_or(0));
+    facts.busy_percent.push_back(shard.is_splitting() ? 0 : shard.busy_percent);
+  }
+  std::map<std::string, std::uint64_t> others;
+  for (const auto& other : all)
+    for (const auto& shard : other.shards)
+      for (const auto& node : shard.target)
+        if (other.name != keyspace.name)
+          facts.other_replicas = std::max(facts.other_replicas, ++others[node]);
+  return advise_split(std::move(facts));
+}
+
+std::string split_command_text(const std::string& keyspace, std::size_t shards) {
+  return "quorate keyspace split " + keyspace + " --shards=" + std::to_string(shards);
+}
+
 class shard_examination {
 public:
   shard_examination(const node_report& reference, const std::vector<const node_report*>& nodes,
@@ -38,6 +61,8 @@ public:
         const auto found = std::ranges::any_of(nodes, [&](const node_report* r) { return is_named(*r); });
         if (node.value("reachable", found || std::ranges::none_of(all, is_named)))
           up_.insert(name);
+        else
+          all_up_ = false;
         if (node.value("holds_shards", false) && !node.value("draining", false) && up_.contains(name))
           holders_.insert(name);
         zones_[name] = text_of(node, "zone");
@@ -55,6 +80,7 @@ public:
                   "Wait for it. If a shard has no majority, run quorate keyspace drop " + keyspace_ +
                       " --force.");
     check_tolerance(keyspace);
+    check_split(keyspace);
     check_moves(keyspace);
     check_zones(keyspace);
   }
@@ -75,16 +101,33 @@ public:
     if (replicas == 0 || replicas >= holders_.size() || unused.empty())
       return;
     const auto& largest = *std::ranges::max_element(keyspaces, {}, replicas_of);
-    auto shards = 2 * largest.shards.size();
-    while (shards * largest.replicas < holders_.size())
-      shards *= 2;
+    if (largest.split.shards != 0)
+      return;
+    const auto shards = std::max<std::size_t>(2 * largest.shards.size(),
+                                              split_advice_for(largest, keyspaces, holders_.size()).shards);
     keyspace_ = largest.name;
     warn("unused_nodes", "",
          "the keyspaces have too few shards for " + count_text(holders_.size(), "node") + ", so " +
              listed(std::vector<std::string>(unused.begin(), unused.end())) + " can get no replica",
-         "To use them, stop the writes to " + keyspace_ +
-             ", back it up, drop it, and run quorate keyspace restore " + keyspace_ +
-             " DIR --shards=" + std::to_string(shards) + ". Or create further keyspaces.");
+         "To use them, " + (largest.auto_shards ? "wait until " + keyspace_ + " splits by itself, or " : "") +
+             "run " + split_command_text(keyspace_, shards) + ". Or create further keyspaces.");
+  }
+
+  /// Recommends the splits that the planner would make if the keyspaces had shards = auto.
+  void check_shard_counts(const std::vector<keyspace_info>& keyspaces) {
+    for (const auto& keyspace : keyspaces) {
+      const auto is_advised = [&](const finding& one) {
+        return one.check == "unused_nodes" && one.keyspace == keyspace.name;
+      };
+      if (!all_up_ || keyspace.dropping || keyspace.auto_shards || keyspace.split.shards != 0 ||
+          std::ranges::any_of(findings_, is_advised))
+        continue;
+      keyspace_ = keyspace.name;
+      if (const auto advice = split_advice_for(keyspace, keyspaces, holders_.size()); !advice.why.empty())
+        warn("few_shards", "", "the keyspace " + keyspace_ + " has too few shards: " + advice.why,
+             "Run " + split_command_text(keyspace_, advice.shards) +
+                 ", or let it split by itself with quorate keyspace create " + keyspace_ + " --shards=auto.");
+    }
   }
 
   void report_waiting(const waiting_keyspace_info& keyspace) {
@@ -268,10 +311,28 @@ private:
            remedy);
   }
 
+  void check_split(const keyspace_info& keyspace) {
+    const auto& split = keyspace.split;
+    const auto subject = "the split of " + keyspace_ + " into " + count_text(split.shards, "shard");
+    const auto cancel = "quorate keyspace split " + keyspace_ + " --cancel";
+    if (split.blocked)
+      fail("shard_split", "", subject + " is blocked: " + split.why,
+           "Start the missing nodes or make room, and it continues by itself." +
+               (split.shards > keyspace.shards.size()
+                    ? " To give up the remaining doublings, run " + cancel + "."
+                    : ""));
+    else if (split.shards != 0)
+      warn("shard_split", "", subject + " is in progress: " + split.why,
+           "Wait for it with " + split_command_text(keyspace_, split.shards) + " --wait.");
+    else if (!split.refusal.empty())
+      warn("shard_split", "", "the last split of " + keyspace_ + " was refused: " + split.refusal,
+           "Remove the cause and split it again, or dismiss this warning with " + cancel + ".");
+  }
+
   void check_moves(const keyspace_info& keyspace) {
     std::map<std::string, shard_numbers> by_cause;
     for (const auto& shard : keyspace.shards)
-      if (survives(shard, 0) && (shard.is_moving() || !shard.why.empty()) &&
+      if (survives(shard, 0) && !shard.is_splitting() && (shard.is_moving() || !shard.why.empty()) &&
           (!shard.why.starts_with("the replica on") || shard.why.find("waiting for") != std::string::npos))
         by_cause[shard.why.empty() ? shard.state() : shard.why].push_back(shard.shard);
     for (const auto& [why, shards] : by_cause)
@@ -310,6 +371,7 @@ private:
   }
 
   bool has_majority_;  ///< group 0, without which no replica can be moved or replaced
+  bool all_up_ = true;
   std::set<std::string> up_;
   std::set<std::string> holders_;             ///< the nodes that are up and take replicas
   std::map<std::string, std::string> zones_;  ///< by node
@@ -326,6 +388,7 @@ std::vector<finding> diagnose_shards(const node_report& reference,
   for (const auto& keyspace : reference.keyspaces)
     examined.check(keyspace);
   examined.check_unused_nodes(reference.keyspaces);
+  examined.check_shard_counts(reference.keyspaces);
   // The nodes' config files may differ, and a node that lags may wait for a keyspace that exists.
   std::set<std::string> seen;
   for (const auto& keyspace : reference.keyspaces)

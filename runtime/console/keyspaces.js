@@ -225,13 +225,24 @@ function Totals({keyspace: {name, machine, shards}}) {
   </p>`;
 }
 
+/** @param {{keyspace: Keyspace}} props */
+function SplitNote({keyspace: {split, split_refusal}}) {
+  if (split)
+    return html`<p data-split class=${split.blocked ? "bad" : "info"}>
+      Splitting into ${plural(split.shards, "shard")}: ${split.why}
+    </p>`;
+  return split_refusal ? html`<p data-split class="warn">The last split was refused: ${split_refusal}</p>` : null;
+}
+
 /** @param {{keyspace: Keyspace, cluster: Cluster, transfers: Transfer[]}} props */
 function KeyspaceCard({keyspace, cluster, transfers}) {
   const [selection, select] = useState(-1);
   const {name, machine, protocol, replicas, dropping, shards} = keyspace;
   const placement = placementOf(keyspace, cluster);
   const worst = Object.entries(levels).find(([state]) => placement.states.some(one => one === state));
-  const state = dropping ? "dropping" : tally(placement.states, urgency.slice(0, -1)) || "stable";
+  const calm = keyspace.split ? "splitting" : "stable";
+  const count = plural(shards.length, "shard") + (keyspace.auto_shards ? " (auto)" : "");
+  const state = dropping ? "dropping" : tally(placement.states, urgency.slice(0, -1)) || calm;
   const shared = {
     placement,
     self: cluster.node,
@@ -243,10 +254,11 @@ function KeyspaceCard({keyspace, cluster, transfers}) {
     <header>
       <h2>
         ${`${name} `}
-        <small>${plural(shards.length, "shard")}, ${plural(replicas, "replica")} each; ${machine}, ${protocol}</small>
+        <small>${count}, ${plural(replicas, "replica")} each; ${machine}, ${protocol}</small>
       </h2>
       <b class="summary ${dropping ? "warn" : worst?.[1]}">${state}</b>
     </header>
+    <${SplitNote} keyspace=${keyspace} />
     <${Totals} keyspace=${keyspace} />
     <${Matrix} shards=${shards} ...${shared} />
     <${ShardList} keyspace=${keyspace} transfers=${transfers.filter(one => one.keyspace === name)} ...${shared} />
@@ -279,7 +291,7 @@ export function Keyspaces({view}) {
       <h2>No keyspaces</h2>
       <p class="dim">
         A keyspace spreads its keys over the nodes, so that more nodes give more capacity. Create one with
-        ${" "}<span class="code">quorate keyspace create NAME</span>.
+        ${" "}<span class="code">quorate keyspace create NAME --shards=auto</span>.
       </p>
     </section>`;
   return html`<${Legend} self=${cluster.node} />

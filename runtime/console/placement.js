@@ -22,12 +22,15 @@
  * @property {string} protocol
  * @property {number} replicas
  * @property {boolean} dropping
+ * @property {boolean} [auto_shards]
+ * @property {{shards: number, why: string, blocked: boolean}} [split]
+ * @property {string} [split_refusal]
  * @property {Shard[]} shards
  */
 
 /** @typedef {{bytes?: number, keys?: number, writes_per_second?: number}} Load */
 /** @typedef {{name: string, zone?: string, holds_shards?: boolean, reachable?: boolean}} ClusterNode */
-/** @typedef {{keyspace: string, shard: number, asleep: boolean, copying_from: string, received_bytes: number}} Replica */
+/** @typedef {{keyspace: string, shard: number, asleep: boolean, parent?: boolean, copying_from: string, received_bytes: number}} Replica */
 /** @typedef {{node: string, members?: ClusterNode[], observers?: ClusterNode[], shards?: Replica[]}} Cluster */
 /** @typedef {"stable" | "moving" | "degraded" | "unavailable"} ShardState */
 /** @typedef {"member" | "asleep" | "joining" | "leaving" | "down" | "impaired"} ReplicaState */
@@ -86,7 +89,8 @@ function replicaState(shard, node, asleep) {
  * @returns {Placement}
  */
 export function placementOf(keyspace, cluster) {
-  const local = new Map((cluster.shards ?? []).filter(r => r.keyspace === keyspace.name).map(r => [r.shard, r]));
+  const own = (cluster.shards ?? []).filter(r => r.keyspace === keyspace.name && !r.parent);
+  const local = new Map(own.map(r => [r.shard, r]));
   // While a member is being replaced, an observer has its name; the member's entry wins.
   const known = new Map([...(cluster.observers ?? []), ...(cluster.members ?? [])].map(node => [node.name, node]));
   /** @type {Map<string, NodeRow>} */

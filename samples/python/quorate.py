@@ -726,17 +726,44 @@ class Cluster(_Store):
         """Describes all keyspaces, as `Keyspace.describe` does."""
         return list(self._json("GET", "/keyspaces")["keyspaces"])
 
-    def create_keyspace(self, name: str, shards: int | None = None, replicas: int | None = None,
+    def create_keyspace(self, name: str, shards: int | str | None = None, replicas: int | None = None,
                         machine: str | None = None, protocol: str | None = None) -> Keyspace:
         """Creates a keyspace, or changes the `replicas` or `protocol` of an existing one.
 
         A new one has by default 12 shards of 3 replicas, the machine "key_value" and the cluster's protocol.
+        With shards="auto" it begins with one shard per node, and splits by itself.
         """
         keyspace = self.keyspace(name)
         settings = {"shards": shards, "replicas": replicas, "machine": machine, "protocol": protocol}
         given = {field: value for field, value in settings.items() if value is not None}
         self._json("PUT", keyspace._root, json.dumps(given))
         return keyspace
+
+    def split_keyspace(self, name: str, shards: int | None = None, force: bool = False,
+                       timeout: float = 600.0) -> None:
+        """Gives a keyspace more shards while it serves, and waits until they have taken over.
+
+        shards: The present number times 2, 4, 8 or more. By default twice as many, unless it is splitting.
+        force: Split even if workers of an earlier release would stop.
+        timeout: Seconds until TimeoutError is raised. The split then continues.
+        """
+        keyspace = self.keyspace(name)
+        # The request names the count, so that a retry cannot double again.
+        if shards is None:
+            before = keyspace.describe()
+            shards = before["split"]["shards"] if "split" in before else 2 * len(before["shards"])
+        self._json("POST", keyspace._root + "/split" + ("?force=true" if force else ""),
+                   json.dumps({"shards": shards}))
+        keyspace._wait("is still splitting", lambda now: "split" not in now, timeout)
+        after = keyspace.describe()
+        if len(after["shards"]) < shards:
+            cause = "refused: " + after["split_refusal"] if "split_refusal" in after else "cancelled"
+            raise Refused(412, {"error": "precondition_failed",
+                                "message": f"the split of the keyspace {name!r} was {cause}"})
+
+    def cancel_split(self, name: str) -> None:
+        """Gives up the doublings of a keyspace that have not begun."""
+        self._json("DELETE", self.keyspace(name)._root + "/split")
 
     def drop_keyspace(self, name: str, force: bool = False, timeout: float = 600.0) -> None:
         """Deletes a keyspace and all its data, and waits until its name is free.

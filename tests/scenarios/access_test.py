@@ -84,6 +84,8 @@ EXPECTED = {
     "GET /keyspaces/{keyspace}": (OBSERVERS, DATA),
     "PUT /keyspaces/{keyspace}": (ADMINS, DATA, {"shards": 0}),
     "DELETE /keyspaces/{keyspace}": (ADMINS, "/keyspaces/missing"),
+    "POST /keyspaces/{keyspace}/split": (ADMINS, DATA + "/split", {"shards": 0}),
+    "DELETE /keyspaces/{keyspace}/split": (ADMINS, DATA + "/split"),
     "GET /keyspaces/{keyspace}/snapshot": (BACKUP, DATA + "/snapshot?shard=0"),
     "PUT /keyspaces/{keyspace}/upload": (ADMINS, DATA + "/upload?upload=1", "x"),
     "POST /keyspaces/{keyspace}/restore": (ADMINS, DATA + "/restore?upload=2"),

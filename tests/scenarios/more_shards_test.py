@@ -170,6 +170,6 @@ class UnusedNodes(unittest.TestCase):
             self.assertEqual(warnings(), [])
             n1.ok("PUT", "/keyspaces/small" + WAIT, {"shards": 1, "replicas": 1})
             [warning] = wait_until("the warning", warnings)
-            self.assertIn("quorate keyspace restore small DIR --shards=4", warning["remedy"])
+            self.assertIn("quorate keyspace split small --shards=8", warning["remedy"])
             n1.ok("PUT", "/keyspaces/other" + WAIT, {"shards": 2, "replicas": 1})
             wait_until("its end", lambda: not warnings())

@@ -167,6 +167,8 @@ class ResponseTest(unittest.TestCase):
         self.call("POST", "/keyspaces/copy/restore?upload=1&replicas=1")
         self.call("GET", "/keyspaces")
         self.node.wait_until_stable("copy")
+        self.call("POST", "/keyspaces/copy/split", {"shards": len(self.call("GET", KEYSPACE)["shards"])})
+        self.call("DELETE", "/keyspaces/copy/split")
         self.call("DELETE", "/keyspaces/copy")
 
     def use_settings(self):

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// /keyspaces and /keyspaces/{keyspace}: creating, changing, describing and dropping keyspaces.
+// /keyspaces and /keyspaces/{keyspace}: creating, changing, describing, splitting and dropping keyspaces.
 #include "actors/limits.hpp"
 #include "actors/spelling.hpp"
 #include "runtime/auth/access_control.hpp"
@@ -10,9 +10,12 @@
 #include "runtime/encoding/number.hpp"
 #include "runtime/members/revision_floor.hpp"
 #include "runtime/observe/shard_pages.hpp"
+#include "runtime/observe/split_json.hpp"
 #include "runtime/shards/keyspace_status.hpp"
+#include "runtime/shards/shard_room.hpp"
 #include "runtime/shards/shard_scope.hpp"
 
+#include <algorithm>
 #include <cmath>
 #include <set>
 
@@ -22,6 +25,7 @@ namespace {
 
 constexpr std::string_view keyspace_example =
     R"({"shards":12,"replicas":3,"machine":"key_value","protocol":"raft"})";
+constexpr std::string_view split_body_example = R"({"shards":24})";
 constexpr std::size_t keyspace_body_bytes_max = 4 * 1024;
 
 /// Accepts 12, 12.0 and "12".
@@ -40,11 +44,15 @@ std::string read_keyspace_field(const std::string& name, const nlohmann::json& v
   const auto must_be = [&](const std::string& what) {
     return "The field " + in_quotes(name) + " must be " + what + ".";
   };
-  if (name == "shards" || name == "replicas") {
+  if (name == "shards" && value.is_string() &&
+      spelling::folded(value.get_ref<const std::string&>()) == "auto") {
+    out.set_auto_shards(true);
+  } else if (name == "shards" || name == "replicas") {
     const auto most = name == "shards" ? limits::shards_max : static_cast<std::uint32_t>(limits::members_max);
     const auto count = count_in(value, most);
     if (!count)
-      return must_be("an integer from 1 to " + std::to_string(most));
+      return must_be("an integer from 1 to " + std::to_string(most) +
+                     (name == "shards" ? R"(, or "auto")" : ""));
     name == "shards" ? out.set_shards(*count) : out.set_replicas(*count);
   } else if (name == "machine" || name == "protocol") {
     if (!value.is_string() || value.get_ref<const std::string&>().empty())
@@ -59,7 +67,21 @@ std::string read_keyspace_field(const std::string& name, const nlohmann::json& v
   return {};
 }
 
-std::optional<http_answer> read_keyspace_body(std::string_view body, shards::Keyspace& out) {
+std::string read_split_field(const std::string& name, const nlohmann::json& value, shards::Keyspace& out) {
+  if (name != "shards")
+    return "Unknown field " + in_quotes(name) + "; example: " + std::string{split_body_example} + ".";
+  const auto count = count_in(value, limits::shards_max);
+  if (!count)
+    return "The field " + in_quotes(name) + " must be an integer from 1 to " +
+           std::to_string(limits::shards_max) +
+           (value == "auto" ? R"(; to split automatically, send "auto" with PUT to the keyspace.)" : ".");
+  out.set_shards(*count);
+  return {};
+}
+
+std::optional<http_answer> read_keyspace_body(std::string_view body, std::string_view example,
+                                              decltype(read_keyspace_field)& read_field,
+                                              shards::Keyspace& out) {
   if (body.size() > keyspace_body_bytes_max)
     return too_large_answer("body", "keyspace_body_bytes_max", keyspace_body_bytes_max);
   if (body.find_first_not_of(" \t\r\n") == std::string_view::npos)
@@ -69,12 +91,12 @@ std::optional<http_answer> read_keyspace_body(std::string_view body, shards::Key
     return body_error_answer(json_fault_of(body));
   if (!fields.is_object())
     return error_answer(http_error::wrong_field,
-                        "The body must be an object such as " + std::string{keyspace_example} + ".");
+                        "The body must be an object such as " + std::string{example} + ".");
   std::set<std::string> seen;
   for (const auto& [given, value] : fields.items()) {
     const auto name = spelling::folded(given);
     const auto fault = seen.insert(name).second
-                           ? read_keyspace_field(name, value, out)
+                           ? read_field(name, value, out)
                            : "The field " + in_quotes(name) + " is given more than once.";
     if (!fault.empty())
       return error_answer(http_error::wrong_field, fault);
@@ -91,6 +113,13 @@ nlohmann::ordered_json keyspace_json(const keyspace_entry& entry, const shard_vi
     if (only && one.shard != *only)
       continue;
     list.push_back(shard_json(one));
+    const auto& row = *entry.shards[one.shard];
+    if (row.parent() != 0)
+      list.back()["parent"] = row.parent();
+    if (one.health.load && one.health.load->busy_percent != 0)
+      list.back()["busy_percent"] = one.health.load->busy_percent;
+    if (row.pruning())
+      list.back()["pruning"] = true;
   }
   nlohmann::ordered_json out{{"name", described.name},
                              {"machine", described.machine},
@@ -99,6 +128,12 @@ nlohmann::ordered_json keyspace_json(const keyspace_entry& entry, const shard_vi
                              {"stable", described.stable}};
   if (described.dropping)
     out["dropping"] = true;
+  add_split_json(described, out);
+  if (std::ranges::any_of(list, [](const auto& shard) { return shard.contains("busy_percent"); }))
+    out["node_cores"] = fewest_cores(view);
+  if (const auto parents = std::ranges::count(view.map->parents(), described.name, &shards::Shard::keyspace);
+      parents > 0)
+    out["parents"] = parents;
   out["shards"] = std::move(list);
   add_identities(entry, out);
   return out;
@@ -143,6 +178,32 @@ http_answer put_keyspace_answer(const std::string& name, const edge_backend& nod
   const auto* entry = view ? view->map->find(name) : nullptr;
   return keyspace_response(entry != nullptr ? keyspace_json(*entry, *view)
                                             : nlohmann::ordered_json{{"name", name}});
+}
+
+http_answer split_keyspace_answer(const std::string& name, const edge_backend& node,
+                                  const client_reply& reply) {
+  if (reply.code != errc::ok || reply.body.view() != keyspace_change_continues)
+    return put_keyspace_answer(name, node, reply);
+  const auto view = view_of(node);
+  const auto* entry = view ? view->map->find(name) : nullptr;
+  const auto why = entry != nullptr ? status_of(*entry, *view).split.why : "";
+  auto response = keyspace_response(
+      {{"status", "accepted"},
+       {"state", "splitting"},
+       {"detail", (why.empty() ? "" : why + "; ") + "GET /keyspaces/" + name + " shows the progress"}});
+  response.status = 202;
+  return response;
+}
+
+keyspace_change split_change(keyspace_admin::action what, const page_request& asked,
+                             const edge_backend& node) {
+  keyspace_change change;
+  change.request.what = what;
+  change.request.keyspace.set_name(std::string{asked.keyspace});
+  change.answer = [name = std::string{asked.keyspace}, &node](const client_reply& reply) {
+    return split_keyspace_answer(name, node, reply);
+  };
+  return change;
 }
 
 http_answer delete_keyspace_answer(const client_reply& reply) {
@@ -206,7 +267,8 @@ page_result put_keyspace(const page_request& asked, const edge_backend& node) {
   change.request.what = keyspace_admin::action::put;
   change.request.keyspace.set_name(std::string{asked.keyspace});
   change.request.keyspace.set_numbers_from(revision_floor(calendar_of(node).now_ms()));
-  if (auto wrong = read_keyspace_body(asked.body, change.request.keyspace))
+  if (auto wrong =
+          read_keyspace_body(asked.body, keyspace_example, read_keyspace_field, change.request.keyspace))
     return std::move(*wrong);
   change.answer = [name = std::string{asked.keyspace}, &node](const client_reply& reply) {
     return put_keyspace_answer(name, node, reply);
@@ -222,6 +284,20 @@ page_result delete_keyspace(const page_request& asked, const edge_backend&) {
     return bad_parameter(*fault);
   change.answer = delete_keyspace_answer;
   return change;
+}
+
+page_result post_keyspace_split(const page_request& asked, const edge_backend& node) {
+  auto change = split_change(keyspace_admin::action::split, asked, node);
+  if (const auto fault = asked.query.read_flag("force", change.request.force))
+    return bad_parameter(*fault);
+  if (auto wrong =
+          read_keyspace_body(asked.body, split_body_example, read_split_field, change.request.keyspace))
+    return std::move(*wrong);
+  return change;
+}
+
+page_result delete_keyspace_split(const page_request& asked, const edge_backend& node) {
+  return split_change(keyspace_admin::action::cancel_split, asked, node);
 }
 
 }  // namespace quorate::pages

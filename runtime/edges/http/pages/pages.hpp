@@ -182,6 +182,8 @@ handler get_keyspaces;
 handler get_keyspace;
 handler put_keyspace;
 handler delete_keyspace;
+handler post_keyspace_split;
+handler delete_keyspace_split;
 handler get_shard_snapshot;
 handler put_shard_upload;
 handler post_shard_restore;

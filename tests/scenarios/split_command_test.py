@@ -1,0 +1,101 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Requesting, following and cancelling a split, and keyspaces that split by themselves."""
+import json
+import sys
+import unittest
+
+from cluster import ROOT, TIMEOUT_SECONDS, Cluster, wait_until
+
+sys.path.insert(0, str(ROOT / "samples/python"))
+import quorate  # noqa: E402
+
+WAIT = "?wait=true&timeout_ms=60000"
+
+
+def findings(cluster, check):
+    report = json.loads(cluster.cli("--json", "doctor").stdout)
+    return [one for one in report["problems"] + report["warnings"] if one["check"] == check]
+
+
+class SplitCommand(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster = cls.enterClassContext(Cluster(tls=False))
+        cls.node = cls.cluster.start()[0]
+
+    def cli(self, *arguments):
+        result = self.cluster.cli("--timeout=30s", "--json", *arguments)
+        self.assertEqual(result.returncode, 0, (arguments, result.stderr))
+        return json.loads(result.stdout)
+
+    def fails(self, code, message, *arguments):
+        result = self.cluster.cli("--timeout=30s", *arguments)
+        self.assertEqual(result.returncode, code, (arguments, result.stderr))
+        self.assertIn(message, result.stderr.decode())
+
+    def test_each_client_doubles_a_keyspace_once_and_its_keys_stay(self):
+        self.cli("keyspace", "create", "users", "--shards=1", "--wait=1m")
+        for key in "abcdef":
+            self.node.ok("PUT", f"/keyspaces/users/kv/{key}{WAIT}", key)
+        self.assertEqual(len(self.cli("keyspace", "split", "--wait", "users")["shards"]), 2)
+        repeated = self.cli("keyspace", "split", "users", "--shards=2", "--wait", "1m")
+        self.assertEqual(len(repeated["shards"]), 2)
+        for count in 4, "4", 4.0:
+            done = self.node.ok("POST", f"/keyspaces/users/split{WAIT}&force=yes", {"Shards": count}).json()
+            self.assertEqual((len(done["shards"]), "split" in done), (4, False))
+        client = self.enterContext(quorate.Cluster(self.node.address, patience=60, identity=None))
+        client.split_keyspace("users", timeout=TIMEOUT_SECONDS)
+        client.cancel_split("users")
+        self.assertEqual(len(self.node.wait_until_stable("users")), 8)
+        for key in "abcdef":
+            self.assertEqual(self.node.ok("GET", f"/keyspaces/users/kv/{key}{WAIT}").body, key.encode())
+
+    def test_a_wrong_request_names_its_remedy_and_changes_nothing(self):
+        self.cli("keyspace", "create", "three", "--shards=3")
+        for code, message, *arguments in [
+                (1, "one of 6, 12, 24", "split", "three", "--shards=9"),
+                (1, "cannot be merged", "split", "three", "--shards=1"),
+                (1, "no room", "split", "three", "--shards=768"),
+                (1, "keyspace split three --shards=6", "create", "three", "--shards=6"),
+                (2, "from 1 to 1024", "split", "three", "--shards=0"),
+                (2, "may also be auto", "create", "three", "--shards=many"),
+                (2, "cannot be combined", "split", "three", "--cancel", "--force"),
+                (3, "no keyspace", "split", "missing", "--shards=2")]:
+            self.fails(code, message, "keyspace", *arguments)
+        for body in *({"shards": count} for count in (0, 6.5, "auto", None)), {"replicas": 1}, "[6]", "{":
+            self.assertEqual(self.node.request("POST", "/keyspaces/three/split", body).status, 400, body)
+        self.assertEqual(self.node.request("DELETE", "/keyspaces/missing/split").status, 404)
+        unchanged = self.cli("keyspace", "split", "three", "--cancel")
+        self.assertEqual((len(unchanged["shards"]), "split" in unchanged), (3, False))
+
+
+class GrowingCluster(unittest.TestCase):
+    def test_only_an_automatic_keyspace_splits_and_doctor_explains_the_others(self):
+        cluster = self.enterContext(Cluster(size=1, tls=False, settings="""
+            keyspaces = [{ name = "grows", shards = "auto", replicas = 1 }]
+            timeouts { split-after = 1s, split-interval = 1s, suspect = 2s }"""))
+        [first] = cluster.start()
+        self.assertEqual(len(first.wait_until_stable("grows")), 1)
+        created = first.ok("PUT", "/keyspaces/fixed" + WAIT, {"shards": "AUTO", "replicas": 1})
+        self.assertTrue(created.json()["auto_shards"])
+        self.assertNotIn("auto_shards", first.ok("PUT", "/keyspaces/fixed" + WAIT, {"shards": 1}).json())
+        first.ok("PUT", "/keyspaces/spread" + WAIT, {"shards": 2, "replicas": 1})
+
+        second = cluster.join()
+        for name in "grows", "spread":
+            first.wait_until_stable(name, lambda now: sorted(s["members"] for s in now) == [["n1"], ["n2"]])
+        [advice] = wait_until("the recommendation", lambda: findings(cluster, "few_shards"))
+        self.assertIn("quorate keyspace split fixed --shards=2", advice["remedy"])
+
+        second.kill()
+        accepted = first.request("POST", "/keyspaces/spread/split?timeout_ms=300")
+        self.assertEqual((accepted.status, accepted.json()["state"]), (202, "splitting"))
+        [stuck] = wait_until("the cause", lambda: [
+            one for one in findings(cluster, "shard_split") if "blocked" in one["message"]])
+        self.assertIn("waiting for n2", stuck["message"])
+        self.assertIn(b"splitting into 4", cluster.cli("keyspace", "list").stdout)
+        waited = cluster.cli("keyspace", "split", "spread", "--wait=1", "--timeout=2s")
+        self.assertEqual((waited.returncode, b"waiting for n2" in waited.stderr), (4, True))
+        self.assertEqual(first.request("GET", "/readyz").status, 200)
+        self.assertEqual(cluster.cli("keyspace", "split", "spread", "--cancel").returncode, 0)
+        self.assertEqual(findings(cluster, "shard_split"), [])
