@@ -44,7 +44,7 @@ public:
       }
       if (wire::Change change;
           c.kind == command_kind::change_cluster && change.ParseFromString(std::string{c.body}))
-        ended_ = ended_ || change.kind() == wire::Change::END;
+        follow_change(change);
       if (ended_)
         continue;
       if (c.kind == command_kind::open_session) {
@@ -53,7 +53,7 @@ public:
         continue;
       }
       if (c.kind == command_kind::node) {
-        out.push_back({&e.commands[i]});  // of no session: as often as it is ordered
+        out.push_back({&e.commands[i], c.body != "?prune"});  // of no session: as often as it is ordered
         continue;
       }
       const auto found = open_.find(c.id.session);
@@ -86,6 +86,18 @@ private:
     std::set<std::uint64_t> executed;
   };
 
+  /// No replica proposes a seal for a step that the machine has refused.
+  void follow_change(const wire::Change& change) {
+    const auto kind = change.kind();
+    if ((kind == wire::Change::PREPARE_SPLIT || kind == wire::Change::CANCEL_SPLIT) &&
+        change.plan() > split_step_) {
+      split_step_ = change.plan();
+      prepared_ = kind == wire::Change::PREPARE_SPLIT;
+    }
+    ended_ = ended_ || kind == wire::Change::END ||
+             (kind == wire::Change::SEAL && prepared_ && change.plan() == split_step_);
+  }
+
   void follow_cut(const command_view& c) {
     using cuts::Command;
     Command given;
@@ -115,8 +127,10 @@ private:
   std::map<session_id, session> open_;
   std::uint64_t from_ = 0;
   std::uint64_t cut_ = 0;
+  std::uint64_t split_step_ = 0;
+  bool prepared_ = false;
   bool held_ = false;
-  bool ended_ = false;  ///< the group is a shard that has ordered its end mark
+  bool ended_ = false;  ///< the group is a shard that has ordered its end mark or its seal
 };
 
 class executions : public check {

@@ -25,7 +25,13 @@ std::string row_summary(const shards::Shard& row) {
   auto out = "g" + std::to_string(row.group()) + " " + row.keyspace() + "/" + std::to_string(row.shard()) +
              " version " + std::to_string(row.version()) + " plan " + std::to_string(row.plan()) +
              " stable " + std::to_string(row.stable_plan()) + " " + row.protocol() +
-             (row.dropping() ? " dropping" : "") + (row.ended() ? " ended" : "") + " target";
+             (row.dropping() ? " dropping" : "") + (row.ended() ? " ended" : "");
+  if (row.split_step() != 0 || row.parent() != 0)
+    out += " of " + std::to_string(row.shards()) + " stable epoch " + std::to_string(row.stable_epoch()) +
+           " split step " + std::to_string(row.split_step()) + (row.prepared() ? " prepared" : "") +
+           (row.pruning() ? " pruning" : "") + " parent g" + std::to_string(row.parent()) + " first child g" +
+           std::to_string(row.first_child());
+  out += " target";
   for (const auto& node : row.target())
     out += " " + quorate::text(node_id{node.id()});
   out += " holders";
@@ -62,8 +68,10 @@ void shard_checks::fail(std::string_view check, const std::string& why) {
 }
 
 void shard_checks::advanced(group_id group, log_index index, const store_view& state) {
-  if (const auto found = shards_.find(group); found != shards_.end())
+  if (const auto found = shards_.find(group); found != shards_.end()) {
     found->second.placement->advanced(index, state);
+    follow_seal(found->second, state);
+  }
   if (group != group_id{0} || index <= cluster_index_)
     return;
   cluster_index_ = index;
@@ -79,7 +87,9 @@ void shard_checks::advanced(group_id group, log_index index, const store_view& s
 }
 
 void shard_checks::follow_map(shared_map map) {
-  map_ = std::move(map);
+  const auto before = std::exchange(map_, std::move(map));
+  if (splits_)
+    follow_splits(*before);
   const auto now = around_.events.now();
   for (auto& [group, one] : shards_) {
     const auto row = map_->find(group);
@@ -96,7 +106,9 @@ void shard_checks::follow_map(shared_map map) {
       one.placement->placed(row);
     if (!row) {
       one.removed = now;
-      ++around_.rare[replaced ? "shards: a shard is restored" : "shards: a shard is dropped"];
+      ++around_.rare[replaced              ? "shards: a shard is restored"
+                     : is_parent(*one.row) ? "split: a parent is removed"
+                                           : "shards: a shard is dropped"];
       continue;
     }
     if (row->stable_plan() > one.row->stable_plan()) {
@@ -109,46 +121,64 @@ void shard_checks::follow_map(shared_map map) {
   }
   for (const auto& [name, keyspace] : map_->keyspaces())
     for (const auto& row : keyspace.shards) {
-      if (!shards_.contains(group_id{row->group()}))
-        add_shard(row);
+      if (!shards_.contains(group_id{row->group()}) && (row->parent() == 0 || row->upload() != 0))
+        add_shard(row, row->first());
       if (around_.log.tracing() && row->version() == map_->version())
         around_.log.line(now, "map", row_summary(*row));
     }
+  for (const auto& row : map_->parents())
+    if (around_.log.tracing() && row->version() == map_->version())
+      around_.log.line(now, "map", row_summary(*row));
 }
 
-void shard_checks::add_shard(const shard_row& row) {
+std::string shard_checks::describe_map() const {
+  auto out = "map " + std::to_string(map_->version()) + "\n";
+  for (const auto& [name, keyspace] : map_->keyspaces())
+    out += "  " + keyspace.settings.ShortDebugString() + "\n";
+  for (const auto* rows : {&map_->rows(), &map_->parents()})
+    for (const auto& row : *rows)
+      out += "  " + row_summary(*row) + "\n";
+  return out;
+}
+
+void shard_checks::add_shard(const shard_row& row, const wire::Epoch& first, const shard* parent) {
   auto& one = shards_[group_id{row->group()}];
   auto& result = around_.result;
   one.row = row;
   one.created = around_.events.now();
   one.work = &work_of_(row->keyspace());
-  const auto members = static_cast<std::size_t>(row->first().members_size());
+  const auto members = static_cast<std::size_t>(first.members_size());
   checked_group group{members, around_.plan.sessions, false};
-  if (row->upload() != 0) {
-    group.restored = &row->first();
+  if (row->upload() != 0 || parent != nullptr)
+    group.restored = &first;
+  if (row->upload() != 0)
     one.restored = backups_.at(row->upload() - 1);
-  }
   add_group_checks(one.checks, result, group, around_.without);
-  if (auto protocols = protocol_checks_by_epoch(result, row->first());
-      !around_.without.contains(protocols->name()))
+  if (auto protocols = protocol_checks_by_epoch(result, first); !around_.without.contains(protocols->name()))
     one.checks.add(std::move(protocols));
   one.placement =
       std::make_unique<placement_check>(around_.without.contains("placement") ? ignored_ : result, row);
   one.responses = one.work->make_check(result);
   if (around_.without.contains(one.responses->name()))
     one.responses.reset();
+  if (parent != nullptr)
+    inherit(one, *parent);
   for (const auto& [number, op] : undecided_)
     show(one, op);
 }
 
 void shard_checks::erases(node_id node, group_id group, bool set_aside) {
-  if (const auto found = shards_.find(group); found != shards_.end())
+  if (const auto found = shards_.find(group); found != shards_.end()) {
+    if (found->second.sealed && !set_aside)
+      check_parent_may_go(node, found->second);
     found->second.placement->erases(node, set_aside);
+  }
 }
 
 std::uint64_t shard_checks::backed_up(group_id group, log_index next) {
   const auto& source = shards_.at(group);
   auto& commands = backups_.emplace_back(source.restored);
+  commands.insert(source.inherited.begin(), source.inherited.end());
   for (const auto& [digest, index] : source.executed)
     if (index < next)
       commands.insert(digest);

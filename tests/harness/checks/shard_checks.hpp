@@ -2,6 +2,7 @@
 // The checks of a run with keyspaces: one set for each shard, and those that span shards.
 #pragma once
 
+#include "runtime/messages/feed_messages.hpp"
 #include "tests/harness/checks/placement_check.hpp"
 #include "tests/harness/checks/revocation_check.hpp"
 #include "tests/harness/core/sim_context.hpp"
@@ -12,7 +13,8 @@
 namespace quorate::testing {
 
 /// Follows the newest shard map that any node has executed, gives each of its groups the checks that group 0 has, and
-/// passes every event to the checks of the group that it belongs to. The checks of operations are in shard_operations.cpp.
+/// passes every event to the checks of the group that it belongs to. The checks of operations are in shard_operations.cpp,
+/// and those of splits in shard_splits.cpp. A child is added when its parent is sealed, which decides its first record.
 class shard_checks {
 public:
   /// One group of a keyspace. A keyspace that is dropped and created again has new groups.
@@ -28,6 +30,15 @@ public:
     std::map<std::uint64_t, log_index> executed;  ///< by the digests of commands
     std::set<std::uint64_t> restored;  ///< digests of the commands in the backup that it starts from
     std::map<std::uint64_t, operation> operations;  ///< as this group saw them, by number
+    const shard* parent = nullptr;
+    std::set<std::uint64_t> inherited;  ///< digests of the commands that its ancestors have executed
+    std::vector<feed_row> followed;     ///< for its children's checks
+    bool sealed = false;
+    std::optional<time_point> succeeded;  ///< when the map first showed that both children have run
+
+    [[nodiscard]] bool has_executed(std::uint64_t digest) const {
+      return executed.contains(digest) || inherited.contains(digest);
+    }
   };
 
   /// `work_of` returns the workload of a keyspace. `recorder` draws the run, and may be null.
@@ -59,6 +70,15 @@ public:
   /// A snapshot of the group was taken after `next` batches. Returns the ID under which it must be uploaded.
   [[nodiscard]] std::uint64_t backed_up(group_id group, log_index next);
 
+  /// The node has made the child's store from its parent's.
+  void cloned(node_id node, group_id child, const store_view& parent, const store_view& state);
+  /// Whether the message only repeats the provisional first record in a child's row, as a replica without state does.
+  [[nodiscard]] bool repeats_hint(group_id from, const box& message) const;
+  /// The group that has the key now, of `group` and its descendants.
+  [[nodiscard]] group_id heir_of(group_id group, std::string_view key) const;
+  /// A subscriber has been sent this row of the group's events.
+  void followed(group_id group, const feed_row& row);
+
   /// A client has begun or ended an operation, in a keyspace or in group 0.
   void invoked(const operation& op);
   void returned(const operation& op);
@@ -70,6 +90,8 @@ public:
   [[nodiscard]] const std::map<group_id, shard>& shards() const { return shards_; }
   /// Whether every keyspace of the scenario has existed.
   [[nodiscard]] bool all_created() const;
+  /// One line for each keyspace, shard and parent of the newest map.
+  [[nodiscard]] std::string describe_map() const;
 
 private:
   class machine_events;
@@ -83,7 +105,12 @@ private:
   }
 
   void follow_map(shared_map map);
-  void add_shard(const shard_row& row);
+  void add_shard(const shard_row& row, const wire::Epoch& first, const shard* parent = nullptr);
+  void follow_splits(const shard_map& before);
+  void follow_seal(shard& parent, const store_view& state);
+  void inherit(shard& child, const shard& parent);
+  void check_parent_may_go(node_id node, const shard& parent);
+  [[nodiscard]] operation part_of_split_scan(const operation& op, const shard& one);
   void executed(node_id node, log_index index, std::span<const command_view> commands);
   void show(shard& to, const operation& op);
   /// The operation as it concerns one of the groups in `concerned`.
@@ -95,6 +122,7 @@ private:
   sim_context& around_;
   std::function<workload&(std::string_view)> work_of_;
   check* recorder_;
+  bool splits_ = has_splits(around_.plan);
   verdict ignored_;  ///< takes the failures of checks that are switched off
   watchers of_machines_;
   group_id running_;

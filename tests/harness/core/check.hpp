@@ -114,6 +114,9 @@ public:
   virtual void marked(const role_start&, const batch_id&, batch_stage, time_point) {}
   /// A subscriber has been sent this row of the machine's events, and has had all that lie before it. It may come again.
   virtual void followed(const feed_row&) {}
+  /// The group is the child of a split. A workload's check is then told of its ancestors' operations on the child's keys,
+  /// and of the rows that subscribers were sent there. It never learns of the operations on the other keys.
+  virtual void inherits() {}
   /// A client asked, and got an answer (or gave up: nothing).
   virtual void invoked(const operation&) {}
   virtual void returned(const operation&) {}

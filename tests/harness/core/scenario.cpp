@@ -71,6 +71,9 @@ constexpr fault_shape shapes[] = {
     {fault_kind::slow_executor, "slow_executor", 0, 0, 0},
     {fault_kind::hung_disk, "hung_disk", 0, 0, 0},
     {fault_kind::overload, "overload", 0, 0, 0},
+    // See draw_splits.
+    {fault_kind::split_keyspace, "split_keyspace", 0, 0, 0},
+    {fault_kind::cancel_split, "cancel_split", 0, 0, 0},
 };
 
 duration milliseconds(std::uint64_t n) {

@@ -64,6 +64,9 @@ enum class fault_kind : std::uint8_t {
   slow_executor,  ///< each command takes `amount` milliseconds longer to execute
   hung_disk,      ///< no sync, flush or read of the journal ends, and the node cannot start
   overload,       ///< the node's clients send `amount` more writes a second, without waiting for responses
+  // For splits:
+  split_keyspace,  ///< an operator asks for `amount` shards in `keyspace`, and does not wait for them
+  cancel_split,    ///< an operator gives up the doublings of `keyspace` that are not yet ordered
 };
 
 [[nodiscard]] std::string_view to_string(fault_kind kind);
@@ -109,6 +112,8 @@ struct shard_plan {
   duration idle_for =
       std::chrono::milliseconds(300);  ///< at the end, all shards must be silent for this long
   std::uint64_t n1_replicas_max = 0;   ///< 0: no lower limit than the other nodes have
+  /// Replaces the product's 70 s. It must exceed the clients' timeouts.
+  duration keep_parents_for = std::chrono::seconds(4);
 };
 
 /// Everything that one simulated run depends on, beside the code. Nothing in it is random any more except
@@ -203,6 +208,11 @@ void draw_shard_changes(scenario& s);
 /// A cheaper scenario of that kind: three members, one or two further nodes and at most two shards, with
 /// about 1.5 s of faults during which the replicas are resized or a dead node is removed.
 [[nodiscard]] scenario short_shard_scenario(std::uint64_t seed, std::string_view protocol);
+
+/// Adds an operator who splits the keyspaces and may cancel that. It has a random stream of its own. \pre `s` has keyspaces
+void draw_splits(scenario& s);
+
+[[nodiscard]] bool has_splits(const scenario& s);
 
 /// Several lines.
 [[nodiscard]] std::string text(const scenario& s);

@@ -201,6 +201,36 @@ void draw_shard_changes(scenario& s) {
   shard_draw{s}.draw();
 }
 
+void draw_splits(scenario& s) {
+  prng random{s.seed * 41 + 29'003};
+  const auto up_to = [&](duration most) {
+    return duration{random.below(static_cast<std::uint64_t>(most.count()))};
+  };
+  const auto add = [&](duration at, fault_kind kind, const keyspace_spec& keyspace, std::uint64_t shards) {
+    s.faults.push_back({std::min(at, s.faults_for - 1ms), {}, kind, {node_id{1}}, shards, keyspace.name});
+  };
+  for (const auto& keyspace : s.keyspaces) {
+    const auto at = 500ms + up_to(s.faults_for / 2);
+    const auto shards = std::uint64_t{keyspace.shards} * (keyspace.shards == 1 && random.chance(40) ? 4 : 2);
+    add(at, fault_kind::split_keyspace, keyspace, shards);
+    if (!random.chance(30))
+      continue;
+    const auto cancelled_at = at + up_to(random.chance(50) ? 20ms : 300ms);
+    add(cancelled_at, fault_kind::cancel_split, keyspace, 0);
+    if (random.chance(70))
+      add(cancelled_at + up_to(300ms), fault_kind::split_keyspace, keyspace, shards);
+  }
+  std::ranges::stable_sort(s.faults, {}, &fault::at);
+  s.shards.keep_parents_for = s.clients.timeout_max + 1s;
+  s.converge_within += 20s;
+  if (random.chance(40))
+    s.subscribers = std::max<std::uint64_t>(s.subscribers, 1);
+}
+
+bool has_splits(const scenario& s) {
+  return std::ranges::count(s.faults, fault_kind::split_keyspace, &fault::kind) > 0;
+}
+
 scenario short_shard_scenario(std::uint64_t seed, std::string_view protocol) {
   auto s = scenario::from_seed(seed, 3, protocol);
   shard_draw{s}.draw_short();

@@ -35,6 +35,9 @@ struct mutations {
   /// The former name of `replace_role`. If both are set, this one is applied first.
   decltype(replace_role) bend_role = {};
   bool unbounded_backlog = false;  ///< nodes ignore scenario::backlog_bytes_max
+  /// Adds to the changes that turn a copy of `parent` into its child's store.
+  std::function<void(const store_view& parent, store_batch& changes)> edit_clone = {};
+  bool clones_again = false;  ///< a node that restarts clones a child whose store it has already
 };
 
 /// How often things happened.

@@ -24,8 +24,12 @@ public:
   void apply(log_index index, std::span<const command_view> commands, machine_state& state,
              std::vector<machine_answer>& answers) override {
     // A batch in which something was thrown comes again, command by command.
-    if (std::exchange(told_, index) != index)
+    const auto is_next_part =
+        in_parts_ && !commands.empty() && std::greater{}(commands.front().body.data(), last_told_);
+    if (std::exchange(told_, index) != index || is_next_part) {
       checks_.tell(&check::executed, at_, index, commands);
+      last_told_ = commands.empty() ? nullptr : commands.back().body.data();
+    }
     telling([&] { machine_wrapper::apply(index, commands, state, answers); });
   }
   [[nodiscard]] machine_answer query(std::string_view request, const store_view& view) const override {
@@ -33,6 +37,10 @@ public:
     telling([&] { answer = machine_wrapper::query(request, view); });
     return answer;
   }
+
+protected:
+  /// A batch may come in several parts, with steps of a split between them.
+  void expect_parts() { in_parts_ = true; }
 
 private:
   template <class F>
@@ -52,7 +60,9 @@ private:
   watchers& checks_;
   verdict& result_;
   bool may_throw_;
-  std::optional<log_index> told_;  ///< the last batch that the checks know of
+  std::optional<log_index> told_;    ///< the last batch that the checks know of
+  const char* last_told_ = nullptr;  ///< the body of its last command, which lies in the batch's bytes
+  bool in_parts_ = false;
 };
 
 }  // namespace quorate::testing

@@ -54,6 +54,14 @@ public:
                                               duration /*calendar*/) const {
     return {};
   }
+  /// In a keyspace that splits, a read of every shard may be served by parents and children together. Returns those of its
+  /// `responses` that concern the keys which `is_own` accepts, reduced to these keys; more than one is a failure. If it
+  /// returns none, as the default does, the read is not checked.
+  [[nodiscard]] virtual std::vector<std::string>
+  own_responses(std::span<const std::string_view> /*responses*/,
+                const std::function<bool(std::string_view key)>& /*is_own*/) const {
+    return {};
+  }
 };
 
 /// Appends to the built-in `append_log`.

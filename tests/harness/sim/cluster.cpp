@@ -82,7 +82,10 @@ class simulated_machine final : public watched_machine {
 public:
   simulated_machine(std::unique_ptr<state_machine> whole, node_id at, watchers& checks, sim_context& around,
                     bool may_throw)
-      : watched_machine(std::move(whole), at, checks, around.result, may_throw), around_(around) {}
+      : watched_machine(std::move(whole), at, checks, around.result, may_throw), around_(around) {
+    if (has_splits(around.plan))
+      expect_parts();
+  }
 
   [[nodiscard]] bool is_built_in() const override {
     return !around_.plan.as_user_code && !around_.mutants.replace_machine && watched_machine::is_built_in();
@@ -91,6 +94,18 @@ public:
              std::vector<machine_answer>& answers) override {
     around_.commands_applied += commands.size();
     watched_machine::apply(index, commands, state, answers);
+  }
+  void prune(machine_state& state) const override {
+    const auto next_events = [&] {
+      std::vector<std::uint64_t> positions;
+      for (const auto& rows : events())
+        positions.push_back(retained_events(rows.service, state).value_or(event_window{}).next);
+      return positions;
+    };
+    const auto before = next_events();
+    watched_machine::prune(state);
+    if (next_events() != before)
+      around_.result.fail("split", "pruning makes a revision or an event");
   }
 
 private:
@@ -640,6 +655,8 @@ void cluster::strike_node(const fault& f, node_id place, sim_node& n) {
   case fault_kind::drop_keyspace:
   case fault_kind::upgrade:
   case fault_kind::restore_keyspace:
+  case fault_kind::split_keyspace:
+  case fault_kind::cancel_split:
     break;  // of links or of the cluster, not of nodes
   }
 }

@@ -40,6 +40,8 @@ public:
   [[nodiscard]] std::string unsettled() const;
   /// ": the machine's key … is …", where two members that stand at the same index have different states.
   [[nodiscard]] std::string difference() const;
+  /// One line for each node, and one for the store of each of its shard replicas.
+  [[nodiscard]] std::string describe_replicas() const;
   [[nodiscard]] run_outcome outcome() const;
   [[nodiscard]] const std::vector<std::unique_ptr<subscriber>>& subscribers() const { return subscribers_; }
   /// See keyspace_operator::unfinished.

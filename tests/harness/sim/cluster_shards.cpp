@@ -2,6 +2,8 @@
 // The setup and the faults of a simulated cluster with keyspaces.
 #include "tests/harness/sim/cluster.hpp"
 
+#include "runtime/state/store_keys.hpp"
+
 #include <algorithm>
 
 namespace quorate::testing {
@@ -13,6 +15,7 @@ void cluster::set_up_shards(node_setup& setup, node_id place, const options& how
   shards.rules_valid_for = plan.shards.rules_valid_for;
   shards.give_up_after = plan.shards.give_up_after;
   shards.move_bytes = plan.shards.move_bytes;
+  shards.keep_parents_for = plan.shards.keep_parents_for;
   if (plan.shards.zones > 0)
     shards.zone = "z" + std::to_string(place.value % plan.shards.zones);
   shards.holds_shards = place.value + plan.shards.routers <= plan.members + plan.spares + plan.observers;
@@ -148,11 +151,34 @@ bool cluster::strike_shards(const fault& f) {
   case fault_kind::set_replicas:
   case fault_kind::set_shard_protocol:
   case fault_kind::drop_keyspace:
+  case fault_kind::split_keyspace:
+  case fault_kind::cancel_split:
     operator_->begin(f);
     return true;
   default:
     return false;
   }
+}
+
+std::string cluster::describe_replicas() const {
+  std::string out;
+  for (const auto& n : nodes_) {
+    out += quorate::text(n->id()) + (n->alive() ? "" : " is down and") + " has map " +
+           std::to_string(shard_map::version_in(n->disk().state()).value_or(0)) + "\n";
+    for (const auto& [group, state] : n->disk().shards()) {
+      wire::Epoch record;
+      static_cast<void>(record.ParseFromString(state.get(store_keys::epoch).value_or("")));
+      const auto oldest = n->oldest_epoch(group);
+      out += "  g" + std::to_string(group.value) + " index " +
+             std::to_string(state.index().value_or(log_index{0}).value) + " epoch " +
+             std::to_string(record.number()) + " from " + std::to_string(record.start()) + " plan " +
+             std::to_string(record.plan()) + (record.ended() ? " ended" : "") + " split {" +
+             record.split().ShortDebugString() + "} " +
+             (oldest ? "votes from epoch " + std::to_string(oldest->value) : "no protocol roles") +
+             (n->asleep(group) ? ", asleep\n" : "\n");
+    }
+  }
+  return out;
 }
 
 void cluster::replicas_change(node_id node) {

@@ -34,7 +34,7 @@ keyspace_backup::keyspace_backup(sim_context& around, std::string_view keyspace,
     const group_id group{row->group()};
     const auto* state = most_advanced_store(group, nodes);
     const auto next = state != nullptr ? state->index().value_or(log_index{0}) : log_index{0};
-    if (state == nullptr || next == log_index{0})
+    if (state == nullptr || next == log_index{0} || !around.shards->shards().contains(group))
       continue;
     auto record = row->first();
     if (const auto bytes = state->get(store_keys::epoch))
@@ -48,7 +48,7 @@ std::vector<shards::Command> keyspace_backup::upload_lost_shards(sim_node& to) c
   std::vector<shards::Command> commands;
   for (const auto& saved : shards_) {
     const auto row = map.find(saved.group);
-    if (!row || !to.alive())
+    if (!row || is_parent(*row) || !to.alive())
       continue;
     const auto& settings = map.find(row->keyspace())->settings;
     if (check_restorable(map, around_->shards->cluster_record(), settings, row->shard()))

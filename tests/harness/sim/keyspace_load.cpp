@@ -2,6 +2,7 @@
 #include "tests/harness/sim/keyspace_load.hpp"
 
 #include "runtime/shards/shard_scope.hpp"
+#include "tests/harness/checks/shard_checks.hpp"
 
 #include <stdexcept>
 
@@ -24,6 +25,11 @@ keyspace_load::keyspace_load(const scenario& plan, workload& group_0,
   }
 }
 
+std::uint32_t keyspace_load::shards_of(const keyspace_spec& keyspace) const {
+  const auto* found = checks_ != nullptr ? checks_->map()->find(keyspace.name) : nullptr;
+  return found != nullptr ? found->settings.shards() : keyspace.shards;
+}
+
 client_call keyspace_load::draw(bool read, prng& random, std::uint64_t number, std::uint64_t bytes_max) {
   if (random.chance(plan_.shards.group_0_calls))
     return read ? group_0_.read(random) : group_0_.write(random, number, bytes_max);
@@ -33,7 +39,13 @@ client_call keyspace_load::draw(bool read, prng& random, std::uint64_t number, s
   call.shards.keyspace = keyspace.name;
   if (read && call.key.empty()) {
     call.shards.part = random.chance(50) ? shard_selector::scope::every : shard_selector::scope::shard;
-    call.shards.shard = static_cast<std::uint32_t>(random.below(keyspace.shards));
+    call.shards.merged =
+        checks_ != nullptr && call.shards.part == shard_selector::scope::every && random.chance(70);
+    // Some clients have not learned of a split, and name the first count or none.
+    if (checks_ != nullptr && call.shards.part == shard_selector::scope::shard)
+      call.shards.shards = random.chance(60) ? shards_of(keyspace) : random.chance(60) ? keyspace.shards : 0;
+    call.shards.shard =
+        static_cast<std::uint32_t>(random.below(std::max(call.shards.shards, keyspace.shards)));
   }
   return call;
 }
@@ -42,11 +54,13 @@ std::optional<client_call> keyspace_load::probe(const keyspace_spec& keyspace, s
                                                 prng& random, std::uint64_t number) {
   constexpr std::uint64_t value_bytes = 16;
   auto& work = of(keyspace.name);
-  for (auto draws = read ? 1 : 20 * keyspace.shards; draws > 0; --draws) {
+  const auto shards = shards_of(keyspace);
+  for (auto draws = read ? 1 : 20 * shards; draws > 0; --draws) {
     auto call = read ? work.read_all() : work.write(random, number, value_bytes);
     const auto whole = read && call.key.empty();
     call.shards = {keyspace.name, whole ? shard_selector::scope::shard : shard_selector::scope::key, shard};
-    if (whole || shard_of(call.key, keyspace.shards) == shard)
+    call.shards.shards = whole && checks_ != nullptr ? shards : 0;
+    if (whole || shard_of(call.key, shards) == shard)
       return call;
   }
   return std::nullopt;

@@ -9,6 +9,8 @@
 
 namespace quorate::testing {
 
+class shard_checks;
+
 /// Holds a workload for each keyspace, and addresses its calls.
 class keyspace_load {
 public:
@@ -17,6 +19,10 @@ public:
   keyspace_load(const scenario& plan, workload& group_0,
                 const std::function<std::unique_ptr<workload>()>& own);
 
+  /// For a scenario with splits: from now on, calls to whole shards name the count that `checks` see in the map.
+  void follow_counts(const shard_checks& checks) { checks_ = &checks; }
+  /// The number of shards that the keyspace has now.
+  [[nodiscard]] std::uint32_t shards_of(const keyspace_spec& keyspace) const;
   [[nodiscard]] workload& of(std::string_view keyspace) const { return *workloads_.find(keyspace)->second; }
   [[nodiscard]] workload& of_group_0() const { return group_0_; }
   /// A call to any keyspace or to group 0. `number` is as for workload::write.
@@ -28,6 +34,7 @@ public:
 private:
   const scenario& plan_;
   workload& group_0_;
+  const shard_checks* checks_ = nullptr;
   std::map<std::string, std::unique_ptr<workload>, std::less<>> workloads_;
 };
 

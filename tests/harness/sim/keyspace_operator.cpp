@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tests/harness/sim/keyspace_operator.hpp"
 
+#include "tests/harness/checks/shard_checks.hpp"
+
 #include <algorithm>
 
 namespace quorate::testing {
@@ -39,7 +41,9 @@ void keyspace_operator::begin(const fault& f) {
   const auto first = f.kind == fault_kind::drop_keyspace ? step::drop
                      : f.kind == fault_kind::remove_node ? step::drain
                      : f.kind == fault_kind::upgrade     ? step::raise_level
-                                                         : step::change;
+                     : f.kind == fault_kind::split_keyspace || f.kind == fault_kind::cancel_split
+                         ? step::split
+                         : step::change;
   const auto& all = around_.plan.keyspaces;
   if (first <= step::create && std::ranges::find(all, f.keyspace, &keyspace_spec::name) == all.end())
     return;
@@ -58,9 +62,18 @@ keyspace_admin keyspace_operator::admin_request(const task& one) const {
     request.node = name_of_place(f.nodes.front());
     return request;
   }
+  if (one.next == step::split) {
+    request.what = f.kind == fault_kind::cancel_split ? keyspace_admin::action::cancel_split
+                                                      : keyspace_admin::action::split;
+    request.keyspace.set_name(f.keyspace);
+    request.keyspace.set_shards(static_cast<std::uint32_t>(f.amount));
+    return request;
+  }
   request.what = one.next == step::drop ? keyspace_admin::action::drop : keyspace_admin::action::put;
   const auto wanted = std::ranges::find(around_.plan.keyspaces, f.keyspace, &keyspace_spec::name);
   request.keyspace = requested_keyspace(*wanted, around_.plan);
+  if (const auto* now = around_.shards->map()->find(f.keyspace); now != nullptr && one.next == step::change)
+    request.keyspace.set_shards(now->settings.shards());
   if (f.kind == fault_kind::set_replicas)
     request.keyspace.set_replicas(static_cast<std::uint32_t>(f.amount));
   if (f.kind == fault_kind::set_shard_protocol)
@@ -105,7 +118,8 @@ void keyspace_operator::on(const client_reply& reply) {
   const auto body = reply.body.view().substr(0, reply.body.view().find('\n'));
   one.last_response = std::string{to_string(reply.code)} + " " + std::string{body};
   const auto of_group_0 = one.next == step::remove || one.next == step::raise_level;
-  const auto continues = reply.code == errc::ok &&
+  // Repeating a split that has been accepted would undo a cancellation.
+  const auto continues = reply.code == errc::ok && one.next != step::split &&
                          (of_group_0 ? !body.starts_with("closed") : body == keyspace_change_continues);
   if (continues || is_temporary(reply.code))
     send_after(operator_pause, found->first);

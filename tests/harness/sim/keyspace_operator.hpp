@@ -32,7 +32,7 @@ public:
   [[nodiscard]] std::string unfinished() const;
 
 private:
-  enum class step : std::uint8_t { change, drop, create, drain, remove, raise_level };
+  enum class step : std::uint8_t { change, split, drop, create, drain, remove, raise_level };
   struct task {
     fault cause;
     step next = step::change;

@@ -90,6 +90,7 @@ void for_each_field(Scenario& s, Visitor visit) {
   visit("shards.map-delay-max", s.shards.map_delay_max);
   visit("shards.idle-for", s.shards.idle_for);
   visit("shards.n1-replicas-max", s.shards.n1_replicas_max);
+  visit("shards.keep-parents-for", s.shards.keep_parents_for);
 }
 
 // --- words: one way to write a value, and the same way to read it --------------------------------

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tests/harness/sim/shard_convergence.hpp"
 
+#include "actors/machine_wrapper.hpp"
 #include "runtime/state/machine_view.hpp"
 
 #include <algorithm>
@@ -22,6 +23,13 @@ std::set<std::uint32_t> id_set(const Members& members) {
   for (const auto& m : members)
     ids.insert(m.id());
   return ids;
+}
+
+bool has_foreign_rows(const shard_checks::shard& child, const store_view& state) {
+  machine_wrapper machine{child.work->make_machine()()};
+  machine.set_shard(child.row->keyspace(), child.row->shard());
+  machine.run_in_shard(child.row->shards());
+  return machine.needs_pruning(machine_view{state});
 }
 
 /// The position of the newest row of the machine's events.
@@ -92,6 +100,9 @@ std::string shard_convergence::misplaced() const {
   for (const auto& [group, shard] : around_.shards->shards())
     if (auto why = shard.removed ? std::string{} : unfinished(group, shard); !why.empty())
       return shard_label(*shard.row) + " " + why;
+  for (const auto& [name, keyspace] : around_.shards->map()->keyspaces())
+    if (keyspace.settings.split_to() != 0)
+      return "the split of " + name + " is still pending";
   for (const auto i : live_nodes())
     if (auto why = wrong_on_disk(cluster_.node(i)); !why.empty())
       return quorate::text(cluster_.node(i).id()) + " " + why;
@@ -103,6 +114,14 @@ std::string shard_convergence::unfinished(group_id group, const shard_checks::sh
   const auto& record = shard.placement->record();
   if (row.dropping())
     return record.ended() ? "has ended, but its row remains" : "is being dropped, but has not ended";
+  if (is_parent(row))
+    return shard.succeeded ? "is succeeded, but its row remains"
+           : shard.sealed  ? "is sealed, but not succeeded"
+                           : "is a parent, but not sealed";
+  if (row.split_step() != 0 || record.split().prepared())
+    return "is still to split, or prepared for that";
+  if (row.pruning())
+    return "has not reported the end of its pruning";
   if (record.plan() != row.plan())
     return "is at plan " + std::to_string(record.plan()) + " instead of " + std::to_string(row.plan());
   if (!is_stable(row))
@@ -117,6 +136,8 @@ std::string shard_convergence::unfinished(group_id group, const shard_checks::sh
     const auto held = n->disk().shards().find(group);
     if (held == n->disk().shards().end() || n->oldest_epoch(group) != epoch_id{record.number()})
       return "does not run just the newest epoch on " + quorate::text(n->id());
+    if (shard.parent != nullptr && has_foreign_rows(shard, held->second))
+      return "still has foreign rows on " + quorate::text(n->id());
     indices.insert(held->second.index());
   }
   return indices.size() > 1 ? "has members at different indices" : "";
@@ -146,7 +167,7 @@ std::string shard_convergence::wrong_on_disk(const sim_node& n) const {
 void shard_convergence::probe() {
   for (const auto read : {false, true})
     for (const auto& keyspace : around_.plan.keyspaces)
-      for (std::uint32_t shard = 0; shard < keyspace.shards; ++shard)
+      for (std::uint32_t shard = 0; shard < load_.shards_of(keyspace); ++shard)
         if (around_.shards->map()->find(keyspace.name) != nullptr)
           probe_shard(keyspace, shard, read);
   for (const auto& one : cluster_.subscribers())

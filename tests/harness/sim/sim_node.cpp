@@ -195,6 +195,8 @@ void sim_node::crash(std::optional<std::uint64_t> survives) {
   tell_durable();
   for (auto& [group, hosted] : groups_)
     hosted = {.state = hosted.state, .durable = hosted.durable, .stands = hosted.state->index()};
+  if (!std::exchange(cloning_, {}).empty())
+    ++around_.rare["split: a crash interrupts a clone"];
   if (!std::exchange(erasing_, {}).empty())
     ++around_.rare["shards: a crash interrupts an erasure"];
   around_.checks.tell(&check::crashed, id());
@@ -396,7 +398,7 @@ void sim_node::deliver(const origin& from, const role_address& to, const box& me
       deliver(from, lasting_role(role_kind::replica, from.group), box::of(submission{given->commands}));
     else if (from.group != group_id{0})
       assembly_->on_shard(from.group, message);
-    else
+    else if (!awaits_clone(message))
       assembly_->on(from.node, message);
     if (from.group == group_id{0})
       update_board(message);
@@ -459,7 +461,8 @@ void sim_node::send(sim_role& by, send_effect&& effect) {
   else if (identity.at.role == role_kind::replica)
     check_assignment_is_durable(identity.at.group, effect.message);
   const auto to = address_of(effect.message.to(), identity.at, effect.at);
-  tell(std::max(identity.at.group, to.group), &check::sent, by.where(), effect.to, effect.message);
+  if (around_.shards == nullptr || !around_.shards->repeats_hint(identity.at.group, effect.message))
+    tell(std::max(identity.at.group, to.group), &check::sent, by.where(), effect.to, effect.message);
   // Messages leave when the step ends.
   charge_reads(identity.at);
   const auto blocked = blocked_for(identity.at);

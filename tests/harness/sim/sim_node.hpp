@@ -246,6 +246,9 @@ private:
   [[nodiscard]] hosted_group* sleeps_with(const role_address& role);
   /// Fills a new store if the group is restored from an upload on this disk. Returns whether it is.
   bool load_upload(group_id group, store& state);
+  /// Returns whether the message is a start that has to wait for a clone. It is passed on when that is durable.
+  bool awaits_clone(const box& message);
+  void finish_clone(group_id child, const store_view& parent);
   void record_assignments(const std::vector<journal_op>& ops);
   void check_assignment_is_durable(group_id group, const box& sent);
   void erase_rows_and_store(group_id group, bool set_aside);
@@ -290,6 +293,8 @@ private:
   std::map<group_id, hosted_group> groups_;
   /// By group and plan: the number of the first write of such an assignment.
   std::map<std::pair<group_id, std::uint64_t>, std::uint64_t> assignment_writes_;
+  std::map<group_id, start_shard>
+      cloning_;  ///< the newest start of each child whose clone is not yet durable
   std::set<group_id> erasing_;
   std::set<group_id> erased_;  ///< at any time
   log_index furthest_;

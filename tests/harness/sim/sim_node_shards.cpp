@@ -3,6 +3,7 @@
 #include "tests/harness/sim/sim_node.hpp"
 
 #include "actors/ensure.hpp"
+#include "runtime/members/epoch_record.hpp"
 #include "runtime/placement/reconciler.pb.h"
 #include "runtime/replica/replica.hpp"
 
@@ -26,6 +27,9 @@ store& sim_node::open_store(group_id group) {
     around_.log.line(around_.events.now(), quorate::text(id()), "creates g" + std::to_string(group.value));
     if (erased_.contains(group))
       ++around_.rare["shards: a replica returns to a node"];
+    if (const auto row = around_.shards->map()->find(group);
+        row && row->parent() != 0 && is_member(row->first(), id()))
+      ++around_.rare["split: a member starts a child without its state"];
     check_replica_fits(group);
     cluster_.replicas_change(id());
   }
@@ -74,6 +78,7 @@ void sim_node::erase_group(group_id group, bool set_aside) {
                    (set_aside ? "sets aside g" : "erases g") + std::to_string(group.value));
   around_.shards->erases(id(), group, set_aside);
   erasing_.insert(group);
+  cloning_.erase(group);
   if (groups_.contains(group))
     cluster_.replicas_change(id());
   // In a process the roles end asynchronously, and may handle more messages first.

@@ -35,6 +35,8 @@ public:
       around_.shards = &shards_.emplace(
           around_, [this](std::string_view keyspace) -> workload& { return load_->of(keyspace); },
           drawing.get());
+      if (has_splits(s))
+        load_->follow_counts(*shards_);
     }
     if (drawing)
       checks_.add(std::move(drawing));
@@ -62,6 +64,9 @@ public:
     r.failure = result_.why();
     if (r.failure.starts_with("state: ") || r.failure.starts_with("termination: the replicas"))
       r.failure += cluster_->difference();
+    if (!r.ok && shards_ && has_splits(around_.plan))
+      r.failure += "\nat " + std::to_string(events_.now() / 1ms) + " ms, " + shards_->describe_map() +
+                   cluster_->describe_replicas();
     r.replay = replay_line(protocol_, around_.plan.seed, around_.plan.members);
     r.hash = log_.hash();
     r.events = events_.steps();

@@ -5,6 +5,7 @@
 #include "runtime/machines/append_log_format.hpp"
 #include "runtime/machines/kv/limits.hpp"
 #include "runtime/shards/keyspace_messages.hpp"
+#include "runtime/shards/shard_scope.hpp"
 #include "tests/harness/checks/shard_checks.hpp"
 
 namespace quorate::testing {
@@ -24,6 +25,12 @@ void subscriber::follow(const keyspace_spec& keyspace, std::uint32_t shard,
   machine_ = keyspace.machine;
   shard_ = {keyspace.name, shard_selector::scope::shard, shard};
   admin_ = std::move(admin);
+  if (!has_splits(around_.plan))
+    return;
+  shard_ = {keyspace.name};
+  // The workloads write keys with these routing keys.
+  const auto number = shard + prng_.below(4);
+  key_ = machine_ == "key_value" ? "k{" + std::to_string(number % 2) + "}" : "k" + std::to_string(number % 4);
 }
 
 void subscriber::begin() {
@@ -59,7 +66,9 @@ void subscriber::subscribe() {
   if (!shard_.keyspace.empty()) {
     request.shards = shard_;
     request.who = admin_(at_);
-    request.needs = {{access_verb::read}};
+    request.needs = {key_.empty() ? access_need{access_verb::read}
+                                  : access_need::key(access_verb::read, key_)};
+    request.key = key_;
   }
   if (!to_(at_, shard_.keyspace.empty() ? box::of(std::move(request))
                                         : box::of(keyspace_subscribe{std::move(request)})))
@@ -74,9 +83,11 @@ bool subscriber::shard_is_live() {
   const auto* keyspace = around_.shards->map()->find(shard_.keyspace);
   if (keyspace == nullptr || keyspace->settings.dropping())
     return false;
-  const group_id now{keyspace->shards.at(shard_.shard)->group()};
-  if (group_ == group_id{0})
-    group_ = now;
+  const auto& rows = keyspace->shards;
+  const auto& row =
+      *rows.at(key_.empty() ? shard_.shard : shard_of(key_, static_cast<std::uint32_t>(rows.size())));
+  const group_id now{around_.shards->shards().contains(group_id{row.group()}) ? row.group() : row.parent()};
+  group_ = group_ == group_id{0} ? now : around_.shards->heir_of(group_, key_);
   return group_ == now;
 }
 
@@ -112,16 +123,21 @@ void subscriber::take(const feed_part& part) {
     if (part.code == errc::ok && id_ == token{})
       return;  // it begins anew
     position_ = std::max(position_.value_or(0), row.position());
-    if (around_.shards != nullptr)
-      around_.shards->tell(group_, &check::followed, row);
-    else
+    if (around_.shards != nullptr) {
+      group_ = around_.shards->heir_of(group_, key_);
+      around_.shards->followed(group_, row);
+    } else {
       around_.checks.tell(&check::followed, row);
+    }
   }
   while (seen_.size() > 1'000)
     seen_.erase(seen_.begin());
 }
 
-std::string subscriber::see(std::uint64_t number, std::uint64_t hash) {
+std::string subscriber::see(std::string_view key, std::uint64_t number, std::uint64_t hash) {
+  // A child hides what its parent has shown of the other child's keys.
+  if (!key_.empty() && routing_key(key) != routing_key(key_))
+    return {};
   const auto [known, fresh] = seen_.emplace(number, hash);
   return fresh || known->second == hash ? "" : "is sent another " + std::to_string(number) + " than before";
 }
@@ -136,7 +152,7 @@ std::string subscriber::take_entries(const feed_row& row) {
   std::string wrong;
   for (const auto& entry : entries) {
     if (wrong.empty())
-      wrong = see(entry.index, hash_bytes(hash_bytes(1, entry.key), entry.value));
+      wrong = see(entry.key, entry.index, hash_bytes(hash_bytes(1, entry.key), entry.value));
     next_ = std::max(next_, entry.index + 1);
   }
   return wrong;
@@ -149,7 +165,7 @@ std::string subscriber::take_changes(const feed_row& row) {
   const auto failed = kvs::read_changes(row.bytes.view(), place_, [&](const kvs::change& c) {
     fresh = true;
     if (wrong.empty())
-      wrong = see(c.at.main << 20 | c.at.sub, hash_bytes(hash_bytes(1, c.key), c.now));
+      wrong = see(c.key, c.at.main << 20 | c.at.sub, hash_bytes(hash_bytes(1, c.key), c.now));
   });
   // A cluster that goes on by force gives out none of the revisions that may be lost, and says that they are.
   if (failed && failed->code == errc::compacted && row.position() > next_ + kvs::lost_revisions / 2) {

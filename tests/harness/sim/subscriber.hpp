@@ -21,7 +21,8 @@ public:
   subscriber(sim_context& around, std::size_t places, way to, std::uint64_t number);
 
   /// Follows one shard of a keyspace instead of group 0, until that keyspace is dropped. `admin` returns the
-  /// administrator as the node at a place knows it.
+  /// administrator as the node at a place knows it. In a scenario with splits, `shard` chooses a key, which is followed from
+  /// parents to children.
   void follow(const keyspace_spec& keyspace, std::uint32_t shard,
               std::function<principal(node_id place)> admin);
   void begin();
@@ -45,7 +46,7 @@ private:
   /// \returns what is wrong with a row
   std::string take_entries(const feed_row& row);
   std::string take_changes(const feed_row& row);
-  std::string see(std::uint64_t number, std::uint64_t hash);
+  std::string see(std::string_view key, std::uint64_t number, std::uint64_t hash);
 
   sim_context& around_;
   std::size_t places_;
@@ -53,6 +54,7 @@ private:
   prng prng_;
   std::string machine_;
   shard_selector shard_;
+  std::string key_;  ///< empty if it follows a whole group
   std::function<principal(node_id)> admin_;
   group_id group_;
   bool keeps_stream_ = false;

@@ -22,6 +22,8 @@ public:
   using check::check;
   [[nodiscard]] std::string_view name() const override { return "append log"; }
 
+  void inherits() override { has_gaps_ = true; }
+
   void invoked(const operation& op) override {
     floors_[op.number] = floor_;
     if (op.kind != request_kind::write)
@@ -51,7 +53,9 @@ public:
       if (op.fate() == fate::done && decode_index(op.result) >= last_end_)
         fail("operation " + std::to_string(op.number) + " was acknowledged, but is missing at the end");
     }
-    search(outcome.operations->list());
+    // The model has no gaps. The indices are an order, which has been compared with real time.
+    if (!has_gaps_)
+      search(outcome.operations->list());
   }
 
 private:
@@ -120,6 +124,14 @@ private:
     floor_ = std::max(floor_, *index + 1);
   }
 
+  /// Returns the first index in [from, to) that is known to be the shard's own, or else `to`.
+  [[nodiscard]] std::uint64_t skip_foreign(std::uint64_t from, std::uint64_t to) const {
+    if (!has_gaps_ || to <= from)
+      return from;
+    const auto own = log_.lower_bound(from);
+    return own == log_.end() ? to : std::min(own->first, to);
+  }
+
   void read(const operation& op) {
     const auto who = "read " + std::to_string(op.number) + " on " + quorate::text(op.at);
     const auto page = decode_log_page(op.result);
@@ -131,14 +143,16 @@ private:
     auto next = wanted->from;
     std::size_t bytes = 0;
     for (const auto& entry : page->entries) {
+      next = skip_foreign(next, entry.index);
       if (entry.index != next++)
         fail(who + " has a gap before " + std::to_string(entry.index));
       stands(entry.index, std::string{entry.value}, who);
       bytes += entry.key.size() + entry.value.size() + 32;
     }
+    next = skip_foreign(next, page->next);
     const auto there = page->end > wanted->from ? page->end - wanted->from : 0;
     const auto full = bytes + 2 * largest_ >= limits::log_page_bytes_max;
-    if (page->entries.size() != std::min<std::uint64_t>(there, wanted->limit) && !full)
+    if (page->entries.size() != std::min<std::uint64_t>(there, wanted->limit) && !full && !has_gaps_)
       fail(who + " has " + std::to_string(page->entries.size()) + " of " + std::to_string(there) +
            " entries");
     if (page->next != next && there > 0)
@@ -160,6 +174,7 @@ private:
   std::uint64_t floor_ = 0;
   std::size_t largest_ = 64;    ///< about the largest entry so far
   std::uint64_t last_end_ = 0;  ///< entries that the last linearizable read saw
+  bool has_gaps_ = false;       ///< a split has given some entries to another shard
 };
 
 class appends : public workload {

@@ -99,6 +99,29 @@ public:
     return std::make_unique<scans_as_gets>(result, plain_->make_check(result));
   }
   [[nodiscard]] bool needs_final_read() const override { return false; }
+  [[nodiscard]] std::vector<std::string>
+  own_responses(std::span<const std::string_view> responses,
+                const std::function<bool(std::string_view)>& is_own) const override {
+    std::vector<std::string> found;
+    for (const auto response : responses) {
+      kvs::msg::RangeAnswer all;
+      static_cast<void>(all.ParseFromString(std::string{response}));
+      kvs::msg::RangeAnswer own;
+      own.set_revision(all.revision());
+      for (const auto& entry : all.entries())
+        if (is_own(entry.key()))
+          *own.add_entries() = entry;
+      if (own.entries_size() > 0)
+        found.push_back(own.SerializeAsString());
+    }
+    // No key is ever erased, so this counts as a read of the empty store.
+    if (found.empty()) {
+      kvs::msg::RangeAnswer empty;
+      empty.set_revision(1);
+      found.push_back(empty.SerializeAsString());
+    }
+    return found;
+  }
 
 private:
   /// Half of the keys have one of two tags.
