@@ -28,10 +28,18 @@ std::optional<std::uint64_t> recorded_id(const operation& op) {
   return decode_value<Transfer>(envelope->message).value_or(Transfer{}).id;
 }
 
-void audit_time(const group_books& books, const time_bounds& bounds, verdict& result) {
-  const auto& history = books.statement.history;
+void audit_time_order(const std::vector<Entry>& history, verdict& result) {
   if (const auto back = std::ranges::is_sorted_until(history, {}, &Entry::now_ms); back != history.end())
     result.fail("time", "the time decreases at " + label(*back));
+}
+
+void audit_time(const group_books& books, const time_bounds& bounds, verdict& result) {
+  const auto& history = books.statement.history;
+  std::map<std::string, std::vector<Entry>> ordered;
+  for (const auto& entry : history)
+    ordered[books.is_joined ? entry.account : ""].push_back(entry);
+  for (const auto& [account, entries] : ordered)
+    audit_time_order(entries, result);
   for (const auto& op : books.operations) {
     const auto id = op.code == errc::ok ? recorded_id(op) : std::nullopt;
     if (!id)
@@ -90,7 +98,7 @@ void audit_events(const group_books& books, verdict& result) {
     if (std::ranges::count(published, id) == 0)
       result.fail("atomicity", "event " + std::to_string(id) + " exists without its handler's rows");
   // No run publishes enough for retention to erase any.
-  if (books.events != published)
+  if (books.is_joined ? !std::ranges::is_permutation(books.events, published) : books.events != published)
     result.fail("events", "the stored events are not the published ones, in their order");
 }
 
@@ -108,7 +116,8 @@ void audit_consumer(const group_books& books, verdict& result) {
       moves.emplace_back(&op, request->done());
     if (is_answered && grant.cursor() > 0)
       cursors.emplace_back(&op, grant.cursor());
-    if (grant.epoch() != 0 &&
+    // Different shards may give out the same epoch.
+    if (grant.epoch() != 0 && !books.is_joined &&
         holders.try_emplace(grant.epoch(), request->holder()).first->second != request->holder())
       result.fail("consumers", "two workers have epoch " + std::to_string(grant.epoch()));
   }
@@ -148,11 +157,29 @@ void audit_group(const group_books& books, const time_bounds& bounds, verdict& r
   audit_consumer(books, result);
 }
 
+group_books audit_split_keyspace(std::span<const group_books> shards, const time_bounds& bounds,
+                                 verdict& result) {
+  group_books all;
+  all.is_joined = true;
+  for (const auto& one : shards) {
+    all.statement.balance += one.statement.balance;
+    std::ranges::copy(one.statement.history, std::back_inserter(all.statement.history));
+    std::ranges::copy(one.events, std::back_inserter(all.events));
+    std::ranges::copy(one.operations, std::back_inserter(all.operations));
+    all.head.set_timers(all.head.timers() + one.head.timers());
+    all.head.set_dead_next(all.head.dead_next() + one.head.dead_next());
+    all.dead.mutable_letters()->MergeFrom(one.dead.letters());
+  }
+  audit_group(all, bounds, result);
+  return all;
+}
+
 void audit_transfers(std::span<const group_books> groups,
                      const std::function<bool(const std::string&)>& is_restored, verdict& result) {
   const auto sent = find_steps(groups, step::sent);
   std::map<std::uint64_t, int> arrivals;  // at the target, or back at the sender
-  std::map<std::pair<const group_books*, std::string>, const Entry*> last_sent;  // by source and target
+  // By source, sender and target. After a split, only the messages of one sender are in order.
+  std::map<std::tuple<const group_books*, std::string, std::string>, const Entry*> last_sent;
   std::int64_t money = 0;
   auto is_whole = true;
   for (const auto& books : groups) {
@@ -176,7 +203,11 @@ void audit_transfers(std::span<const group_books> groups,
           result.fail("messages", label(entry) + " was never sent");
       } else if (const auto& [sending, source] = origin->second;
                  entry.what == step::received &&
-                 std::greater{}(std::exchange(last_sent[{source, entry.account}], sending), sending)) {
+                 std::greater{}(
+                     std::exchange(
+                         last_sent[{source, source->is_joined ? sending->account : "", entry.account}],
+                         sending),
+                     sending)) {
         result.fail("messages", label(entry) + " was overtaken by a later message");
       }
     }

@@ -15,6 +15,7 @@ struct group_books {
   std::vector<std::uint64_t> events;  ///< the IDs of their credits
   std::vector<operation> operations;  ///< of clients
   effect_wire::DeadLetters dead = {};
+  bool is_joined = false;  ///< of several shards: only the entries of each account are in order
 };
 
 /// What the scenario's clocks allow to conclude.
@@ -28,6 +29,11 @@ struct time_bounds {
 
 /// The checks "time", "real time", "timers", "atomicity", "events" and "consumers".
 void audit_group(const group_books& books, const time_bounds& bounds, verdict& result);
+
+/// Does `audit_group` for the shards of a keyspace that has been split, and returns them joined into one group. A child's
+/// entries from before the split are in the history of its parent's first descendant. \pre they are in the order of the shards
+[[nodiscard]] group_books audit_split_keyspace(std::span<const group_books> shards, const time_bounds& bounds,
+                                               verdict& result);
 
 /// The checks "messages", "versions", "failures" and "money". `is_restored` tells whether an account's group has lost a part of its history.
 void audit_transfers(std::span<const group_books> groups,

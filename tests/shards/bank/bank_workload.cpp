@@ -6,6 +6,7 @@
 #include "runtime/machines/services.hpp"
 #include "runtime/shards/shard_scope.hpp"
 #include "runtime/state/machine_view.hpp"
+#include "tests/harness/checks/shard_checks.hpp"
 #include "tests/shards/bank/bank_audit.hpp"
 #include "tests/shards/bank/payments_workload.hpp"
 
@@ -20,12 +21,15 @@ constexpr duration timers_awaited_for = std::chrono::minutes{1};
 
 /// Calls `expiring` with the ID of a hold whenever its timer runs.
 machine_factory bank_machine(std::uint32_t version = 1,
-                             const std::function<void(std::uint64_t)>& expiring = {}) {
+                             const std::function<void(std::uint64_t)>& expiring = {},
+                             bool has_split_rules = false) {
   std::vector<replicated_actor> actors{
       replicate<accounts<true>, Transfer, Hold, Release, Audit>(actor_name(true)),
       replicate<accounts<false>, Transfer, Hold, Release, Audit>(actor_name(false))};
   for (auto& actor : actors) {
     actor.version = version;
+    if (has_split_rules)
+      actor.splits = bank_split_rules();
     auto& handler = *std::ranges::find(actor.handlers, message_name<Expire>(), &message_handler::name);
     handler.run = [expiring, proceed = handler.run](const handler_call& call) {
       expiring(decode_value<Expire>(call.message).value_or(Expire{}).hold.transfer.id);
@@ -57,7 +61,8 @@ group_books read_books(bool central, const store_view& machine_rows) {
   rows->scan(effect_rows::event, store_keys::end_of(effect_rows::event),
              [&](std::string_view, std::string_view row) {
                const auto event = effect_rows::parse<effect_wire::Event>(row);
-               books.events.push_back(decode_value<Credit>(event.body()).value_or(Credit{}).id);
+               if (event.has_from())  // pruning leaves only the place of a foreign event
+                 books.events.push_back(decode_value<Credit>(event.body()).value_or(Credit{}).id);
                return true;
              });
   return books;
@@ -70,12 +75,16 @@ struct bank_run {
   std::vector<group_books> groups = {};
   time_point upgrade_at = time_point::max();
   const sim_context* context = nullptr;
+  bool splits = false;
 
   [[nodiscard]] std::unique_ptr<state_machine> make_machine() {
     const auto is_upgraded = context != nullptr && context->events.now() >= upgrade_at;
-    auto machine = bank_machine(is_upgraded ? 2 : 1, [this](std::uint64_t id) {
-      bounds.first_runs_ms.try_emplace(id, (simulated_calendar_start + context->events.now()) / 1ms);
-    })();
+    auto machine = bank_machine(
+        is_upgraded ? 2 : 1,
+        [this](std::uint64_t id) {
+          bounds.first_runs_ms.try_emplace(id, (simulated_calendar_start + context->events.now()) / 1ms);
+        },
+        splits && how.has_split_rules)();
     return how.damage ? how.damage(std::move(machine)) : std::move(machine);
   }
 };
@@ -111,7 +120,8 @@ public:
     auto& books = whole_.groups.emplace_back(read_books(central_, machine_view{*replica->state}));
     books.operations = outcome.operations->list();
     std::erase_if(books.operations, [](const operation& op) { return op.kind != request_kind::write; });
-    audit_group(books, whole_.bounds, result_);
+    if (central_ || !whole_.splits)
+      audit_group(books, whole_.bounds, result_);
   }
 
 private:
@@ -183,12 +193,18 @@ private:
   }
   [[nodiscard]] client_call consume(prng& random, std::uint64_t number) {
     auto key = draw_routing_key(random);
+    // A worker learns of a split late.
+    if (whole_.splits && !central_ && random.chance(50))
+      if (const auto* keyspace = whole_.context->shards->map()->find(bank_keyspace))
+        shards_ = keyspace->settings.shards();
     const auto& pair = workers_[shard_of(key, shards_)];
     effect_wire::Request request;
     request.set_node(static_cast<std::uint32_t>(number));  // only makes the command unique
     auto& wanted = *request.mutable_consume();
     wanted.set_actor(actor_name(central_));
     wanted.set_name("ledger");
+    if (whole_.splits && !central_)
+      wanted.set_shards(shards_);
     wanted.set_holder(random.below(pair.epochs.size()));
     wanted.set_epoch(pair.epochs.at(wanted.holder()));
     wanted.set_done(pair.last_event);
@@ -235,6 +251,10 @@ void count_steps(std::span<const group_books> groups, report& to) {
 
 }  // namespace
 
+std::vector<detail::collection_split> bank_split_rules() {
+  return split_rules<split_first<"balance">, split_first<"count">, split_first<"history">>::rules();
+}
+
 std::string draw_account(bool central, prng& random) {
   return (central ? "c" : "a") + std::to_string(random.below(central ? 2 : 6));
 }
@@ -267,6 +287,7 @@ report run_bank(const scenario& plan, const protocol& ordering, bank_options how
   if (how.workflows)
     return payments::run_payments(plan, ordering, std::move(how));
   bank_run whole{std::move(how), bounds_of(plan)};
+  whole.splits = has_splits(plan);
   whole.how.simulation.work = [&whole] { return std::make_unique<bank_clients>(whole); };
   whole.how.simulation.drive = [&whole](cluster&, sim_context& context) { whole.context = &context; };
   if (whole.how.upgrades)
@@ -277,11 +298,14 @@ report run_bank(const scenario& plan, const protocol& ordering, bank_options how
   const auto& shards = seen.map->find(bank_keyspace)->shards;
   const auto is_restored = [&](const std::string& account) {
     const auto shard = shard_of(actor_name(false) + "/" + account, static_cast<std::uint32_t>(shards.size()));
-    return !is_central(account) && shards.at(shard)->first().number() > 0;
+    return !is_central(account) && shards.at(shard)->first().number() > 0 && !whole.splits;
   };
   verdict result;
   if (whole.groups.size() != shards.size() + 1)
     result.fail("bank", "not every group was audited");
+  else if (whole.splits)
+    whole.groups = {whole.groups.front(),
+                    audit_split_keyspace(std::span{whole.groups}.subspan(1), whole.bounds, result)};
   audit_transfers(whole.groups, is_restored, result);
   count_steps(whole.groups, seen);
   seen.ok = !result.failed();

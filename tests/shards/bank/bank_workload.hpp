@@ -19,8 +19,12 @@ struct bank_options {
   bool workflows = false;
   /// With `workflows`, changes each actor of each replica.
   std::function<void(replicated_actor&)> damage_actor = {};
+  /// Whether the actors have split rules in a scenario with splits. In other scenarios they never do.
+  bool has_split_rules = true;
 };
 
+/// The rules of the bank's actors. Each collection is a sum or a list that the audit joins over all shards.
+[[nodiscard]] std::vector<detail::collection_split> bank_split_rules();
 [[nodiscard]] std::string draw_account(bool central, prng& random);
 /// Returns `workload::work_left` for the rows of the actors' service.
 [[nodiscard]] std::string pending_effects(const store_view& rows, duration calendar);

@@ -57,11 +57,14 @@ void note_messages(replicated_actor& actor) {
 }
 
 std::unique_ptr<state_machine> payments_machine(std::uint32_t version = 1,
-                                                const std::function<void(replicated_actor&)>& damage = {}) {
+                                                const std::function<void(replicated_actor&)>& damage = {},
+                                                bool has_split_rules = false) {
   std::vector<replicated_actor> actors{replicate<ledger<true>, Move, Forward, Total>(actor_name(true)),
                                        replicate<ledger<false>, Move, Forward, Total>(actor_name(false)),
                                        make_workflow<review>(std::string{review_name}),
                                        make_workflow<payment>(std::string{payment_name})};
+  if (has_split_rules)
+    actors[0].splits = actors[1].splits = bank_split_rules();
   for (auto& actor : actors) {
     actor.version = version;
     if (damage)
@@ -118,7 +121,7 @@ group_notes read_notes(bool central, const store_view& machine_rows) {
   rows->scan(effect_rows::event, store_keys::end_of(effect_rows::event),
              [&](std::string_view, std::string_view row) {
                const auto event = effect_rows::parse<effect_wire::Event>(row);
-               if (event.from().actor() != review_name)
+               if (event.has_from() && event.from().actor() != review_name)
                  group.notes.push_back({note_in(event), event.from().key(),
                                         event.from().actor() == payment_name,
                                         static_cast<std::int64_t>(event.time_ms())});
@@ -193,8 +196,10 @@ public:
   [[nodiscard]] machine_factory make_machine() const override {
     return [&shared = shared_]() -> std::unique_ptr<state_machine> {
       const auto is_upgraded = shared.how.upgrades && shared.has_reached(shared.plan.faults.front().at);
-      return std::make_unique<task_tap>(payments_machine(is_upgraded ? 2 : 1, shared.how.damage_actor),
-                                        shared);
+      return std::make_unique<task_tap>(
+          payments_machine(is_upgraded ? 2 : 1, shared.how.damage_actor,
+                           has_splits(shared.plan) && shared.how.has_split_rules),
+          shared);
     };
   }
   [[nodiscard]] std::string machine() const override { return std::string{actor_machine_name}; }
@@ -277,6 +282,17 @@ private:
   std::size_t next_task_ = 0;
 };
 
+/// The balance of a shard that has been split is in its first descendant, so only the whole keyspace adds up.
+void join_shards(std::vector<group_notes>& groups) {
+  for (; groups.size() > 2; groups.pop_back()) {
+    auto& into = groups[groups.size() - 2];
+    std::ranges::move(groups.back().notes, std::back_inserter(into.notes));
+    into.balance += groups.back().balance;
+    into.payments.MergeFrom(groups.back().payments);
+    into.dead.MergeFrom(groups.back().dead);
+  }
+}
+
 void count_notes(std::span<const group_notes> groups, report& to) {
   for (const auto& group : groups)
     for (const auto& note : group.notes) {
@@ -313,11 +329,14 @@ report run_payments(const scenario& plan, const protocol& ordering, bank_options
   const auto lacks = [&](fault_kind kind) {
     return std::ranges::count(plan.faults, kind, &fault::kind) == 0;
   };
-  const auto is_restored =
-      std::ranges::any_of(shards, [](const auto& shard) { return shard->first().number() > 0; });
+  const auto is_restored = !has_splits(plan) && std::ranges::any_of(shards, [](const auto& shard) {
+    return shard->first().number() > 0;
+  });
   verdict result;
   if (shared.groups.size() != shards.size() + 1)
     result.fail("bank", "not every group was audited");
+  if (has_splits(plan))
+    join_shards(shared.groups);
   audit_payments(shared.groups,
                  {!is_restored, lacks(fault_kind::calendar_ahead) && lacks(fault_kind::calendar_behind)},
                  result);
