@@ -4,6 +4,7 @@
 #include "runtime/members/founding.hpp"
 #include "runtime/placement/saved_assignments.hpp"
 #include "runtime/replica/forced_start.hpp"
+#include "runtime/replica/shard_division.hpp"
 #include "runtime/state/store_keys.hpp"
 
 namespace quorate::testing {
@@ -124,8 +125,41 @@ void recoverable_node::receive(const origin& from, const role_address& to, const
   } else if (from.group != group_id{0}) {
     assembly_->on_shard(from.group, message);
   } else {
+    if (const auto* start = message.get<start_shard>())
+      clone(*start);
     assembly_->on(from.node, message);
   }
+}
+
+void recoverable_node::clone(const start_shard& start) {
+  const auto& row = *start.row;
+  if (!start.from_parent || stores_.contains(group_id{row.group()}))
+    return;
+  const auto& parent = stores_.at(group_id{row.parent()});
+  const auto made = state_of_child(setup_.shards.machines.at(row.machine()), parent, row);
+  if (const auto* failed = std::get_if<failure>(&made))
+    return broken("split", failed->message);
+  store_batch copy;
+  parent.scan("", "", [&](std::string_view key, std::string_view value) {
+    copy.put(std::string{key}, std::string{value});
+    return true;
+  });
+  const auto& first = std::get<child_state>(made);
+  auto& state = open_store(group_id{row.group()});
+  const auto failed = state.write(copy, first.next) || state.write(first.changes, first.next);
+  ENSURE(!failed, "a store in memory does not take a clone");
+  state.start_flush();
+}
+
+std::string recoverable_node::describe_replicas() const {
+  std::string out;
+  for (const auto& [group, state] : stores_) {
+    wire::Epoch record;
+    if (group != group_id{0} && record.ParseFromString(state.get(store_keys::epoch).value_or("")))
+      out += "  g" + std::to_string(group.value) + " epoch " + std::to_string(record.number()) + " plan " +
+             std::to_string(record.plan()) + " split {" + record.split().ShortDebugString() + "}\n";
+  }
+  return out;
 }
 
 void recoverable_node::from_client(const box& message) {

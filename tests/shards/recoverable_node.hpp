@@ -39,6 +39,9 @@ public:
   /// Group 0's, as its store has them.
   [[nodiscard]] wire::Epoch record() const;
   [[nodiscard]] shard_map map() const;
+  [[nodiscard]] std::uint64_t map_version() const { return shard_map::version_in(*setup_.state).value_or(0); }
+  /// One line for the store of each shard replica.
+  [[nodiscard]] std::string describe_replicas() const;
   /// The figures of group 0 that decide readiness.
   [[nodiscard]] const status_board::contents& board() const { return board_; }
 
@@ -75,6 +78,7 @@ private:
   [[nodiscard]] time_point clock() const override { return around_.events.now(); }
 
   void commit(std::vector<journal_op> ops);
+  void clone(const start_shard& start);
   /// Runs `what` after `wait`, unless the node has crashed, or the role has ended.
   void later(duration wait, std::function<void()> what);
   void later(duration wait, const sim_role& role, std::function<void(sim_role&)> what);
