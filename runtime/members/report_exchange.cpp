@@ -27,6 +27,7 @@ void encode_replica(group_id group, const replica_report& replica, bool with_loa
   if (replica.load.keys)
     out.set_keys(*replica.load.keys);
   out.set_writes_per_second(replica.load.writes_per_second);
+  out.set_busy_percent(replica.load.busy_percent);
 }
 
 void encode_whole_report(node_id node, const node_report& report, wire::NodeReports& all) {
@@ -40,6 +41,7 @@ void encode_whole_report(node_id node, const node_report& report, wire::NodeRepo
     out.set_replicas_max(*report.room.replicas_max);
   if (report.room.excess_bytes)
     out.set_excess_bytes(*report.room.excess_bytes);
+  out.set_cores(report.room.cores);
 }
 
 /// Adds at most `left` replicas, and returns how many.
@@ -71,6 +73,7 @@ node_report decode_report(const wire::NodeReport& in) {
     out.room.replicas_max = in.replicas_max();
   if (in.has_excess_bytes())
     out.room.excess_bytes = in.excess_bytes();
+  out.room.cores = in.cores();
   for (const auto& one : in.replicas()) {
     auto& replica = out.replicas[group_id{one.group()}];
     // A state of a later version must neither count as serving nor allow a restore.
@@ -81,7 +84,7 @@ node_report decode_report(const wire::NodeReport& in) {
     for (const auto id : one.members())
       replica.members.emplace_back(id);
     replica.load = {one.bytes(), one.has_keys() ? std::optional{one.keys()} : std::nullopt,
-                    one.writes_per_second()};
+                    one.writes_per_second(), one.busy_percent()};
   }
   return out;
 }

@@ -2,6 +2,7 @@
 #include "runtime/observe/shard_pages.hpp"
 
 #include "runtime/observe/snapshot_figures.hpp"
+#include "runtime/observe/split_json.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -103,6 +104,7 @@ nlohmann::ordered_json placement_json(const shard_board::contents& shards) {
                    {"stable", status.stable},
                    {"dropping", status.dropping},
                    {"shards", std::move(rows)}});
+    add_split_json(status, out.back());
   }
   return out;
 }

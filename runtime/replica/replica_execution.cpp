@@ -140,7 +140,7 @@ void replica::take_in(const placed_batch& entry, std::vector<outcome> results, t
   log_handler_failures(o);
   lag_.executed(results.size(), o.now() - began);
   if (shard_)
-    shard_->load.executed(results);
+    shard_->load.executed(results, o.now() - began);
   log_.append(entry, state_.idle(), o);
   cuts_.update_views(group(), o);
   tell_rules();

@@ -26,7 +26,8 @@ std::optional<std::uint64_t> count_keys(const state_machine& machine, const chan
 
 }  // namespace
 
-void shard_load_meter::executed(std::span<const outcome> results) {
+void shard_load_meter::executed(std::span<const outcome> results, duration took) {
+  busy_ += took;
   writes_ += static_cast<std::uint64_t>(std::ranges::count_if(results, [](const outcome& result) {
     return result.id.session != session_id{0} && result.id.session != no_session;
   }));
@@ -43,6 +44,8 @@ void shard_load_meter::sample(const state_machine& machine, const changing_state
       resting
           ? 0
           : static_cast<std::uint64_t>(std::ceil(writes / std::chrono::duration<double>(elapsed).count()));
+  const auto busy = std::min(std::exchange(busy_, {}), elapsed);
+  load_.busy_percent = resting ? 0 : 10 * static_cast<std::uint32_t>(10 * busy / elapsed);
   if (std::exchange(counted_at_, next) != next)
     load_.keys = count_keys(machine, state);
 }
