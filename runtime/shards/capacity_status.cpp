@@ -111,9 +111,9 @@ std::string capacity_status::why_cannot_double(const keyspace_entry& keyspace, b
              std::to_string(limit) + (limit < limits::replicas_of_node_max ? " (ulimit -n)" : "");
     if (!is_down && is_full(node))
       return name + " has a full disk";
-    if (room.free_bytes && *room.free_bytes < more.bytes)
+    if (const auto free_bytes = room.free_bytes.value_or(UINT64_MAX); free_bytes < more.bytes)
       return name + " needs disk space for " + std::to_string((more.bytes >> 20) + 1) +
-             " MiB of replicas, but has " + std::to_string(*room.free_bytes >> 20) + " MiB";
+             " MiB of replicas, but has " + std::to_string(free_bytes >> 20) + " MiB";
   }
   return {};
 }
