@@ -81,19 +81,16 @@ payload joined_bodies(const commands_run& run) {
 
 /// Enables the program features that all members have. Stops a node that lacks one, which may be an observer
 /// or a member that went back to an older program.
-void enable_common_features(const state_machine& machine, const wire::Epoch& record, const store_view& below,
-                            store_batch& writes) {
+void enable_common_features(const state_machine& machine, const wire::Epoch& record, machine_state& state) {
   const auto* hooks = program_features::of(machine);
   if (hooks == nullptr || record.level() < program_features_level)
     return;
   const auto common = common_features(record);
   if (common.empty())
     return;
-  batch_state state{&below};
   hooks->enable(common, state);
   if (const auto missing = hooks->check_enabled(state))
     fatal_storage_error(missing->message);
-  state.keep(writes, store_keys::machine);
 }
 
 }  // namespace
@@ -374,7 +371,11 @@ std::vector<outcome> executor::apply(std::string_view body, epoch_id epoch, curs
     access_->begin(writes);
   for (std::size_t i = 0; i < commands->size(); ++i)
     take_command(batch, i);
-  if (!batch.fresh.empty() || batch.runner.has_hook_writes())
+  // A step of a split restricts the enabled features, so those that this batch enables must see its writes.
+  const auto has_split_step = batch.runner.has_hook_writes();
+  if (has_split_step)
+    enable_common_features(machine_, record_, batch.runner.run(batch.fresh, record_.level()));
+  if (!batch.fresh.empty() || has_split_step)
     run_machine(batch, awaited);
   answer_duplicates(batch);
   for (std::size_t i = 0; i < commands->size(); ++i)
@@ -382,8 +383,11 @@ std::vector<outcome> executor::apply(std::string_view body, epoch_id epoch, curs
       batch.results[i].only_for = who.name;
   sessions_.save(index, writes);
   save_cut(batch);
-  if (index == log_index{0} || record_version_ != record_version_before)
-    enable_common_features(machine_, record_, batch.below, writes);
+  if (!has_split_step && (index == log_index{0} || record_version_ != record_version_before)) {
+    batch_state state{&batch.below};
+    enable_common_features(machine_, record_, state);
+    state.keep(writes, store_keys::machine);
+  }
 
   const auto hash_long = record_.level() >= lane_hash_level ? hash_in_lanes : hash_bytes;
   const auto input = hash_long(point_.state_hash, body);

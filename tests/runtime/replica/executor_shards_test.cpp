@@ -111,7 +111,7 @@ wire::Epoch first_epoch_of_shard(const shards::Command& create = creation("users
 }
 
 /// Has the row "prepared" while it is. The rows "refuse" and "throw" keep it from preparing.
-class divisible_tally final : public tally, public shard_aware {
+class divisible_tally final : public tally, public shard_aware, public program_features {
 public:
   void apply(log_index index, std::span<const command_view> commands, machine_state& state,
              std::vector<machine_answer>& answers) override {
@@ -130,6 +130,12 @@ public:
     return state.get("old client") ? status{failure{errc::precondition_failed, "upgrade"}} : std::nullopt;
   }
   void cancel_split(machine_state& state) const override { state.erase("prepared"); }
+  [[nodiscard]] feature_set features() const override { return {{"bank", 2}}; }
+  void enable(const feature_set&, machine_state& state) const override {
+    state.put("bank", state.get("prepared") ? "restricted" : "free");
+  }
+  [[nodiscard]] status check_enabled(const store_view&) const override { return {}; }
+  [[nodiscard]] bool uses_features(const command_view&) const override { return false; }
 };
 
 command split_command(wire::Change::Kind kind, std::uint64_t step, std::uint32_t first_child = 0) {
@@ -364,6 +370,18 @@ TEST_CASE("a later exception in the batch does not undo the preparation of a spl
   CHECK(out[1].code == errc::invalid_command);
   CHECK(out[2].body.view() == "x=1");
   CHECK(g.machine_is_prepared());
+}
+
+TEST_CASE("features that are enabled in the batch of a split's step see that step") {
+  auto create = creation("users", {{1, 2, 3}});
+  create.mutable_create()->mutable_keyspace()->add_features(feature_entries(divisible_tally{}).at(0));
+  auto first = first_epoch_of_shard(create);
+  first.set_level(shard_split_level);
+  running_group g{first, std::make_unique<divisible_tally>()};
+  g.apply({split_command(wire::Change::PREPARE_SPLIT, 5)});
+  CHECK(machine_view{g.state}.get("bank") == "restricted");
+  g.apply({split_command(wire::Change::CANCEL_SPLIT, 6)});
+  CHECK(machine_view{g.state}.get("bank") == "free");
 }
 
 TEST_CASE("a sealed shard answers repeats, and changes nothing that its children inherit") {
