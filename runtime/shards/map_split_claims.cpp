@@ -207,6 +207,7 @@ void link_children(map_editor& editor, shards::Shard parent, std::uint32_t first
       complete = complete && is_own;
     } else if ((is_own || is_placeholder(slot)) &&
                (slot.group() == child.value || is_unknown_group(editor.map(), child.value))) {
+      displace_parent_of(editor, slot, parent.group());
       editor.adopt_group(child);
       editor.put(unknown_child_row(editor, parent, half));
       if (slot.group() != child.value && slot.parent() != 0 && is_placeholder(slot))
