@@ -18,7 +18,7 @@ bool is_ready_to_double(const keyspace_entry& keyspace, const shard_view& view,
                         std::span<const node_state> nodes) {
   const auto is_ready = [&](const shard_row& row) {
     // The moves that spread the children of the last doubling are planned only once their sizes are known.
-    return is_stable(*row) && row->prepared() && !row->pruning() && !row->lost() &&
+    return is_stable(*row) && row->prepared() && !row->pruning() && !row->lost() && row->upload() == 0 &&
            !is_taking_over(*row, *view.map) &&
            (row->parent() == 0 || !is_barred_until_measured(*row, nodes, view.reports));
   };
