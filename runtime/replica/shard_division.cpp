@@ -4,6 +4,7 @@
 #include "actors/hash.hpp"
 #include "actors/machine_wrapper.hpp"
 #include "runtime/replica/executor.hpp"
+#include "runtime/shards/map_editor.hpp"
 #include "runtime/shards/map_identity.hpp"
 #include "runtime/shards/shard_ancestry.hpp"
 #include "runtime/state/machine_view.hpp"
@@ -26,10 +27,9 @@ std::optional<wire::Epoch> record_sealed_for(const store_view& parent, const sha
 }
 
 wire::Epoch first_record_of_child(wire::Epoch record, group_id child) {
-  constexpr unsigned session_offset_bits = 18;  // as for a restored shard
   record.set_number(first_epoch_of_child);
   record.set_start(record.split().sealed_at());
-  record.set_sessions_from(std::uint64_t{child.value} << session_offset_bits);
+  record.set_sessions_from(first_session_of(child));
   record.clear_ended();
   record.clear_split();
   return record;

@@ -5,6 +5,7 @@
 #include "actors/wording.hpp"
 #include "runtime/shards/map_identity.hpp"
 #include "runtime/shards/shard_ancestry.hpp"
+#include "runtime/shards/shard_health.hpp"
 
 #include <algorithm>
 
@@ -299,8 +300,7 @@ void fence_parent(map_editor& editor, shards::Shard parent) {
 }
 
 bool is_pinned_by_split(const shard_map& map, const shards::Shard& row) {
-  const auto parent = row.parent() != 0 ? map.find(group_id{row.parent()}) : nullptr;
-  return is_parent(row) || (parent && parent->keyspace() == row.keyspace() && !map.is_succeeded(*parent));
+  return is_parent(row) || is_taking_over(row, map);
 }
 
 }  // namespace quorate
