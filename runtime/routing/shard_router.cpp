@@ -52,8 +52,9 @@ void shard_router::update(keyspace_routes routes) {
     keep_unsettled_parents(before, known);
   if (was_split)
     release_turned_away(known.name);
+  // A parent may have been sealed and erased since the last routes. Its streams go on in the children all the same.
   for (const auto& parent : before.parents)
-    update_channel(parent.route.group, nullptr, known, was_split);
+    update_channel(parent.route.group, nullptr, known, known.id == before.id);
   for (std::size_t i = 0; i < before.shards.size(); ++i) {
     const auto group = before.shards[i].group;
     const auto stays = i < known.shards.size() && known.shards[i].group == group;

@@ -282,6 +282,14 @@ TEST_CASE("a stream of a key continues in the child behind its last row, with it
     r.core.update(routes_with(2, 2));
     r.core.credit({token{1}, 20});
   }
+  SUBCASE("the router is cut off from before the seal until the parent is erased") {
+    r.core.update(routes_with(2));
+    CHECK(r.turn() == "");
+    auto finished = routes_with(2, 2);
+    finished.parents.clear();
+    r.core.update(finished);
+    r.core.credit({token{1}, 20});
+  }
   SUBCASE("the router has not heard of the split") {
     r.send_part(1, 1, sealed);
     CHECK(r.turn() == "lookup");
