@@ -139,6 +139,7 @@ private:
       if (found.code != errc::ok)
         return end({found.code, found.why});
       auto& own = setup_.groups.front().shard;
+      shard_of_command_ = own.shard;
       own.shard = shard_of(setup_.actor + '/' + setup_.entity->key(), found.shards);
       own.shards = found.shards;
       open_lanes();
@@ -306,7 +307,10 @@ private:
       next.at = setup_.attempts_max == 0 ? stage::stored : stage::announced;
     if (next.at != stage::stored)
       return instant::max();
-    auto message = setup_.make_request(next.event, one.shard.shard, one.epoch);
+    // An event without an origin is from a shard that was never split, which may be the parent of the lane's.
+    const auto shard =
+        next.event.has_origin() ? one.shard.shard : shard_of_command_.value_or(one.shard.shard);
+    auto message = setup_.make_request(next.event, shard, one.epoch);
     if (message.empty()) {
       const auto& type = next.event.has_retried() ? next.event.retried().type() : next.event.type();
       end({errc::invalid_command,
@@ -555,6 +559,7 @@ private:
   std::map<std::uint64_t, call> calls_;  ///< numbered in the order of sending
   std::uint64_t calls_sent_ = 0;
   std::uint64_t start_after_max_ = UINT64_MAX;
+  std::optional<std::uint32_t> shard_of_command_;  ///< of a wait, as its command has reported it
   caf::disposable search_alarm_;
   drain_stage drain_ = drain_stage::none;
   caf::disposable drain_alarm_;

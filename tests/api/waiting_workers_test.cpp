@@ -173,10 +173,37 @@ struct sealed_keyspace final : backend {
       receive({{}, {}, wrong->code, payload{wrong->message}});
     return 0;
   }
+  void describe(const std::string&, std::function<void(const keyspace_description&)> done) override {
+    done({.shards = 2});
+  }
   void acknowledge(std::uint64_t, std::size_t) override {}
   void unfollow(std::uint64_t) override {}
   void close() override {}
 };
+
+TEST_CASE("a wait that a parent serves names the parent in its event, although the keyspace has doubled") {
+  branch b{{.nodes = 1, .shards = 1}};
+  const auto shards = std::make_shared<std::vector<std::uint32_t>>();
+  event_reader_setup setup;
+  setup.connection = std::make_shared<sealed_keyspace>();
+  setup.actor = "bank";
+  setup.types = {"Credit"};
+  setup.receiver = b.cluster.system().spawn(
+      [shards]() -> caf::behavior { return {[shards](std::uint32_t shard) { shards->push_back(shard); }}; });
+  setup.make_request = [](const effect_wire::Event&, std::uint32_t shard, std::uint64_t) {
+    return caf::make_message(shard);
+  };
+  setup.make_end = [](caf::actor_id, const failure&) { return caf::make_message(std::uint32_t{99}); };
+  setup.groups = {{actor_shard("accounts", 0)}};
+  for (const auto* key : {"1", "2", "3", "4"}) {
+    setup.entity.emplace().set_key(key);
+    static_cast<void>(spawn_event_reader(b.cluster.system(), setup));
+  }
+  b.cluster.run_for(1s);
+  CHECK(*shards == std::vector<std::uint32_t>(4, 0));
+  caf::anon_send_exit(setup.receiver, caf::exit_reason::kill);
+  b.cluster.run_for(1s);
+}
 
 TEST_CASE("a subscriber gets each event once when its keyspace doubles") {
   using positions = std::multiset<std::uint64_t>;
