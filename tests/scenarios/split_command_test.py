@@ -41,7 +41,7 @@ class SplitCommand(unittest.TestCase):
         repeated = self.cli("keyspace", "split", "users", "--shards=2", "--wait", "1m")
         self.assertEqual(len(repeated["shards"]), 2)
         for count in 4, "4", 4.0:
-            done = self.node.ok("POST", f"/keyspaces/users/split{WAIT}&force=yes", {"Shards": count}).json()
+            done = self.node.ok("POST", f"/keyspaces/users/split{WAIT}&force=1", {"Shards": count}).json()
             self.assertEqual((len(done["shards"]), "split" in done), (4, False))
         client = self.enterContext(quorate.Cluster(self.node.address, patience=60, identity=None))
         client.split_keyspace("users", timeout=TIMEOUT_SECONDS)
