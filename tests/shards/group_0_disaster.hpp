@@ -80,8 +80,10 @@ public:
       request.keyspace.set_shards(6);
       request.timeout = 10s;
       n(2).from_client(box::of(request));
-      await_stage(n(1), known);
-      n(1).crash();
+      if (known != split_stage::none) {
+        await_stage(n(1), known);
+        n(1).crash();
+      }
       await_stage(n(2), reached);
       run_for(std::chrono::microseconds(random_.below(3'000)));
     });

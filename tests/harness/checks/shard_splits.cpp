@@ -109,6 +109,9 @@ void shard_checks::cloned(node_id node, group_id child, const store_view& parent
 }
 
 void shard_checks::check_parent_may_go(node_id node, const shard& parent) {
+  // It had moved away before the split.
+  if (!is_holder(*parent.row, node))
+    return;
   for (const auto group : children_of_row(*parent.row))
     if (const auto child = shards_.find(group); child != shards_.end() && !child->second.dropping_since &&
                                                 child->second.row->stable_epoch() <= first_epoch_of_child)
