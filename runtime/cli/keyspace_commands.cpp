@@ -66,12 +66,23 @@ table keyspace_rows(const std::vector<keyspace_info>& keyspaces) {
   return rows;
 }
 
+/// A note, because scripts parse the table.
+void note_automatic_splits(const invocation& args, const std::vector<keyspace_info>& keyspaces) {
+  for (const auto& one : keyspaces)
+    if (one.auto_shards && !args.as_json())
+      print_note("the keyspace " + one.name + " splits automatically (--shards=auto)");
+}
+
+std::uint64_t shard_number_in(const std::string& text) {
+  return std::stoul(number_value("--shards", "").between(1, limits::shards_max).checked(text));
+}
+
 /// Returns "auto" or a number. Throws std::invalid_argument for anything else.
 json shard_setting_in(const std::string& text) {
   if (spelling::folded(text) == "auto")
     return "auto";
   try {
-    return std::stoul(number_value("--shards", "").between(1, limits::shards_max).checked(text));
+    return shard_number_in(text);
   } catch (const std::invalid_argument& wrong) {
     throw std::invalid_argument{std::string{wrong.what()} + "; it may also be auto"};
   }
@@ -93,18 +104,22 @@ int run_keyspace_create(const invocation& args) {
     response = wait_until_stable(args, cluster, path);
   else if (!parse_object(response.body).contains("shards"))
     response = ask(cluster, {"GET", path});
-  print_listing(args.as_json(), response.body, keyspace_rows({parse_keyspace(parse_object(response.body))}));
+  const std::vector created{parse_keyspace(parse_object(response.body))};
+  print_listing(args.as_json(), response.body, keyspace_rows(created));
+  note_automatic_splits(args, created);
   return done;
 }
 
 int run_keyspace_list(const invocation& args) {
   const auto response = args.send({"GET", "/keyspaces"});
   const auto listing = parse_object(response.body);
-  auto rows = keyspace_rows(parse_keyspaces(listing));
+  const auto keyspaces = parse_keyspaces(listing);
+  auto rows = keyspace_rows(keyspaces);
   for (const auto& one : parse_waiting_keyspaces(listing))
     rows.push_back({one.name, std::to_string(one.shards), std::to_string(one.replicas), one.machine,
                     one.protocol, "waiting: " + one.why});
   print_listing(args.as_json(), response.body, rows);
+  note_automatic_splits(args, keyspaces);
   return done;
 }
 
@@ -157,11 +172,36 @@ reply follow_split(const invocation& args, endpoints& cluster, const std::string
   }
 }
 
+/// Reads the keyspace before a change. Who may not even read it lacks the permission for the change too.
+keyspace_info keyspace_before_split(endpoints& cluster, const std::string& path) {
+  try {
+    return parse_keyspace(parse_object(ask(cluster, {"GET", path}).body));
+  } catch (const refused& denied) {
+    if (denied.error != "forbidden")
+      throw;
+    throw refusal(403, "only a user who may administer the cluster can split a keyspace or cancel a split");
+  }
+}
+
+reply cancel_keyspace_split(const invocation& args, endpoints& cluster, const std::string& path) {
+  const auto before = keyspace_before_split(cluster, path);
+  ask(cluster, resumable_change(args, {"DELETE", path + "/split"}));
+  if (before.split.shards <= before.shards.size() && before.split.refusal.empty())
+    print_note("nothing was cancelled: the keyspace " + before.name +
+               (before.split.shards == 0 ? " is not splitting"
+                                         : " has begun its last doubling, which always finishes"));
+  return ask(cluster, {"GET", path});
+}
+
 reply split_keyspace(const invocation& args, endpoints& cluster, const std::string& path) {
-  auto shards = args.number("--shards");
+  if (spelling::folded(args.text("--shards")) == "auto")
+    throw std::invalid_argument{
+        "--shards must be a number here; to split automatically, run quorate keyspace create " +
+        args.text("name") + " --shards=auto"};
+  auto shards = args.has("--shards") ? shard_number_in(args.text("--shards")) : 0;
   // The request always names the count, so that a retry cannot double again.
   if (shards == 0) {
-    const auto keyspace = parse_keyspace(parse_object(ask(cluster, {"GET", path}).body));
+    const auto keyspace = keyspace_before_split(cluster, path);
     shards = keyspace.split.shards != 0 ? keyspace.split.shards : 2 * keyspace.shards.size();
     if (shards > limits::shards_max)
       throw std::runtime_error{"the keyspace " + keyspace.name + " cannot double its " +
@@ -180,9 +220,8 @@ int run_keyspace_split(const invocation& args) {
     throw std::invalid_argument{"--cancel cannot be combined with --shards, --force or --wait"};
   const auto path = keyspace_path(args.text("name"));
   auto cluster = args.settings().cluster();
-  if (cancels)
-    ask(cluster, resumable_change(args, {"DELETE", path + "/split"}));
-  const auto response = cancels ? ask(cluster, {"GET", path}) : split_keyspace(args, cluster, path);
+  const auto response =
+      cancels ? cancel_keyspace_split(args, cluster, path) : split_keyspace(args, cluster, path);
   print_listing(args.as_json(), response.body, keyspace_rows({parse_keyspace(parse_object(response.body))}));
   return done;
 }
@@ -276,8 +315,7 @@ void add_keyspace_commands(command& root) {
   keyspace.add("split", "Give a keyspace more shards while it serves",
                "quorate keyspace split users --shards=24 --wait",
                {name,
-                number_value("--shards", "The present number times 2, 4, 8 or more (default: twice as many)")
-                    .between(1, 1'024),
+                text_value("--shards", "The present number times 2, 4, 8 or more (default: twice as many)"),
                 wait("Wait this long, or without a value 10m, until the new shards serve; then exit with 4")
                     .implying("10m"),
                 flag("--force", "Split even if workers of an earlier release would stop"),

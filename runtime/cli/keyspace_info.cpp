@@ -73,7 +73,7 @@ std::string shard_info::state() const {
   if (std::ranges::any_of(replicas, is_impaired))
     return "degraded";
   if (is_splitting())
-    return "splitting";
+    return why.starts_with("splitting: it erases") ? "pruning" : "splitting";
   return why.empty() ? "stable" : "pending";
 }
 
@@ -103,6 +103,7 @@ std::string keyspace_info::state() const {
   if (split.shards != 0) {
     parts.push_back("splitting into " + std::to_string(split.shards));
     counts.erase("splitting");
+    counts.erase("pruning");
   }
   for (const auto& [word, count] : counts)
     parts.push_back(std::to_string(count) + " " + word);

@@ -48,6 +48,12 @@ std::string split_command_text(const std::string& keyspace, std::size_t shards) 
   return "quorate keyspace split " + keyspace + " --shards=" + std::to_string(shards);
 }
 
+/// Whether the node reports a replica of a shard that was split.
+bool holds_split_shard(const node_report& node) {
+  return std::ranges::any_of(list_of(node.view, "shards"),
+                             [](const nlohmann::json& replica) { return replica.value("parent", false); });
+}
+
 class shard_examination {
 public:
   shard_examination(const node_report& reference, const std::vector<const node_report*>& nodes,
@@ -66,8 +72,13 @@ public:
         if (node.value("holds_shards", false) && !node.value("draining", false) && up_.contains(name))
           holders_.insert(name);
         zones_[name] = text_of(node, "zone");
+        const auto has_parents = [&](const node_report* r) { return is_named(*r) && holds_split_shard(*r); };
         if (node.value("draining", false))
-          warn("draining", name, name + " is being removed, once its shard replicas have moved",
+          warn("draining", name,
+               name + " is being removed, once its shard replicas have moved" +
+                   (std::ranges::any_of(nodes, has_parents)
+                        ? " and the old shards of a split are erased, 70 s after it"
+                        : ""),
                "Wait for it, or keep the node with quorate member cancel-removal " + name + ".");
       }
   }
@@ -315,12 +326,15 @@ private:
     const auto& split = keyspace.split;
     const auto subject = "the split of " + keyspace_ + " into " + count_text(split.shards, "shard");
     const auto cancel = "quorate keyspace split " + keyspace_ + " --cancel";
+    const std::string unblock =
+        std::ranges::all_of(keyspace.shards, &shard_info::available)
+            ? "Make room or add nodes, and it continues by itself."
+            : "Follow the remedy for the shards without a majority, and it continues by itself.";
     if (split.blocked)
       fail("shard_split", "", subject + " is blocked: " + split.why,
-           "Start the missing nodes or make room, and it continues by itself." +
-               (split.shards > keyspace.shards.size()
-                    ? " To give up the remaining doublings, run " + cancel + "."
-                    : ""));
+           unblock + (split.shards > keyspace.shards.size()
+                          ? " To give up the remaining doublings, run " + cancel + "."
+                          : ""));
     else if (split.shards != 0)
       warn("shard_split", "", subject + " is in progress: " + split.why,
            "Wait for it with " + split_command_text(keyspace_, split.shards) + " --wait.");

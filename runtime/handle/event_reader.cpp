@@ -201,7 +201,7 @@ private:
   void take(lane& one, const feed_part& part) {
     // A wait without a key does not know the count that its shard refers to.
     if (const auto shards = shard_count_in(part.code, part.why.view());
-        shards != 0 && !is_consumer() && (!setup_.entity || setup_.entity->has_key()))
+        is_consumer() ? shards > lanes_.size() : shards != 0 && (!setup_.entity || setup_.entity->has_key()))
       return divide_lanes(shards);
     const auto may_recover =
         is_consumer() && (part.code == errc::compacted || part.code == errc::no_such_keyspace ||

@@ -149,6 +149,8 @@ constexpr std::array names{
     metric_name{"shard_unavailable", gauge, "keyspace",
                 "Shards of which no majority of the members can vote."},
     metric_name{"shard_degraded", gauge, "keyspace", "Available shards that lack a replica that serves."},
+    metric_name{"shard_split_state", gauge, "keyspace",
+                "1 while the keyspace is splitting, 2 while its split is blocked, otherwise 0."},
     metric_name{"shard_bytes", gauge, "keyspace,shard", "Size on disk of this node's replica of the shard."},
     metric_name{"shard_keys", gauge, "keyspace,shard", "Keys in this node's replica of the shard."},
     metric_name{"shard_writes_per_second", gauge, "keyspace,shard",

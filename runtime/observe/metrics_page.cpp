@@ -12,6 +12,7 @@
 #include "runtime/observe/round_trip_matrix.hpp"
 #include "runtime/observe/shard_pages.hpp"
 #include "runtime/observe/snapshot_figures.hpp"
+#include "runtime/shards/keyspace_status.hpp"
 
 #include <prometheus/text_serializer.h>
 
@@ -280,6 +281,16 @@ void put_shard_loads(page_writer& out, const metric_facts& f) {
   each("shard_writes_per_second", [](const shard_load& load) { return load.writes_per_second; });
 }
 
+void put_split_states(page_writer& out, const metric_facts& f) {
+  const auto& view = f.page.shards.view;
+  if (!view)
+    return;
+  for (const auto& [name, keyspace] : view->map->keyspaces()) {
+    const auto split = view->map->is_splitting(keyspace) ? status_of(keyspace, *view).split : split_status{};
+    out.put("shard_split_state", split.blocked ? 2.0 : split.shards != 0 ? 1.0 : 0.0, {name});
+  }
+}
+
 void put_keyspaces(page_writer& out, const metric_facts& f) {
   const auto keyspaces = figures_by_keyspace(f.page.shards);
   const auto each = [&](std::string_view name, std::uint64_t keyspace_figures::*value) {
@@ -291,6 +302,7 @@ void put_keyspaces(page_writer& out, const metric_facts& f) {
   each("shard_moving", &keyspace_figures::moving);
   each("shard_unavailable", &keyspace_figures::unavailable);
   each("shard_degraded", &keyspace_figures::degraded);
+  put_split_states(out, f);
   put_shard_loads(out, f);
   each("shard_commands_total", &keyspace_figures::commands);
   each("shard_batches_total", &keyspace_figures::batches);

@@ -105,6 +105,10 @@ status check_lasting_settings(const shards::Keyspace& existing, const shards::Ke
                                               ", which cannot change; use another name, or drop it first"};
   if (existing.shards() == wanted.shards())
     return {};
+  if (wanted.shards() < existing.shards())
+    return failure{errc::keyspace_exists,
+                   lead +
+                       ", and shards cannot be merged; omit the number, use another name, or drop it first"};
   const auto can_reach = descends_from(wanted.shards(), existing.shards());
   return failure{errc::keyspace_exists,
                  lead + ", which this request cannot change; " +

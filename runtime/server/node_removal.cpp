@@ -26,6 +26,21 @@ std::optional<std::size_t> replicas_on(std::string_view name, const shard_view& 
   return count;
 }
 
+/// Says what the removal of a node with `left` replicas waits for.
+std::string remaining_replicas_text(const std::string& name, std::size_t left, const shard_view& view) {
+  std::size_t parents = 0;
+  for (const auto& [id, node] : nodes_in(*view.record))
+    for (const auto& row : view.map->parents())
+      parents += node->name() == name && is_holder(*row, id) ? 1U : 0U;
+  const auto lead =
+      name + " still holds " + std::to_string(left) + (left == 1 ? " shard replica" : " shard replicas");
+  const std::string old_shards = " old shards of a split, which are erased 70 s after it";
+  if (parents != 0 && parents >= left)
+    return lead + " of the" + old_shards + "; it is removed then";
+  return lead + ", and is removed once all have moved; GET /keyspaces shows the moves" +
+         (parents == 0 ? "" : "; it also waits for the" + old_shards);
+}
+
 /// One request. It lives as long as one of its steps is in progress, and only one is at a time.
 class node_removal : public std::enable_shared_from_this<node_removal> {
 public:
@@ -132,9 +147,7 @@ private:
          .detail =
              left == 0 && backend_.delay > duration{}
                  ? name() + " fails its readiness probe, and is removed after cluster.observe.shutdown-delay"
-                 : name() + " still holds " + std::to_string(left) +
-                       (left == 1 ? " shard replica" : " shard replicas") +
-                       ", and is removed once all have moved; GET /keyspaces shows the moves",
+                 : remaining_replicas_text(name(), left, *view),
          .epoch = *view->record});
   }
 

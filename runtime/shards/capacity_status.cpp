@@ -113,7 +113,8 @@ std::string capacity_status::why_cannot_double(const keyspace_entry& keyspace, b
       return name + " has a full disk";
     if (const auto free_bytes = room.free_bytes.value_or(UINT64_MAX); free_bytes < more.bytes)
       return name + " needs disk space for " + std::to_string((more.bytes >> 20) + 1) +
-             " MiB of replicas, but has " + std::to_string(free_bytes >> 20) + " MiB";
+             " MiB of replicas, but has " + std::to_string(free_bytes >> 20) +
+             " MiB beyond what its disk reserve keeps free";
   }
   return {};
 }

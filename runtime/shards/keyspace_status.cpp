@@ -4,12 +4,34 @@
 #include "actors/wording.hpp"
 #include "runtime/shards/capacity_status.hpp"
 #include "runtime/shards/map_claims.hpp"
+#include "runtime/shards/map_split.hpp"
+#include "runtime/shards/shard_ancestry.hpp"
 
 #include <algorithm>
 
 namespace quorate {
 
 namespace {
+
+/// Whether the row or its sibling has yet to take over. A parent that is kept only for lost children is no split in
+/// progress: they need a recovery.
+bool is_handover_pending(const shards::Shard& row, const shard_map& map) {
+  if (!is_taking_over(row, map))
+    return false;
+  const auto parent = map.find(group_id{row.parent()});
+  return std::ranges::any_of(remaining_children(map, *parent), [&](const shard_row& child) {
+    return !child->lost() && (!parent->ended() || child->stable_epoch() <= first_epoch_of_child);
+  });
+}
+
+/// A child's replicas begin two epochs in quick succession, and their reports lag behind. That is part of their start.
+void excuse_new_replicas(shard_health& health, const shards::Shard& row, const shard_map& map) {
+  if (row.parent() == 0 || !map.find(group_id{row.parent()}) || map.unsealed_parent(row))
+    return;
+  for (auto& one : health.replicas)
+    if (one.state == replica_state::catching_up)
+      one.state = replica_state::starting;
+}
 
 /// Describes one row.
 class row_examiner {
@@ -71,7 +93,7 @@ public:
       return why_lost(row_, nodes_);
     if (row_.dropping())
       return row_.ended() ? "it has ended, and waits for the other shards to end" : "it is ending";
-    if (is_taking_over(row_, map_))
+    if (is_handover_pending(row_, map_))
       return "splitting: it takes over from shard " + std::to_string(row_.shard() / 2) + " of " +
              std::to_string(row_.shards() / 2);
     if (!is_stable(row_))
@@ -171,7 +193,8 @@ split_status split_step_of(const keyspace_entry& keyspace, const keyspace_status
   if (const auto down = std::ranges::find(described.shards, false, &shard_placement::available);
       down != described.shards.end())
     return {goal, about(*down), true};
-  if (auto why = count([&](const auto& row) { return is_taking_over(row, map); }, "have yet to take over");
+  if (auto why =
+          count([&](const auto& row) { return is_handover_pending(row, map); }, "have yet to take over");
       !why.empty())
     return {goal, why + (described.split_refusal.empty() ? "" : "; refused: " + described.split_refusal)};
   for (const auto& row : keyspace.shards)
@@ -197,6 +220,7 @@ keyspace_status status_of(const keyspace_entry& keyspace, const shard_view& view
   for (auto& shard : out.shards) {
     const auto& row = *keyspace.shards[shard.shard];
     auto health = judge.health_of(row);
+    excuse_new_replicas(health, row, *view.map);
     // The map may not show yet that a node has returned, or that the shard has other members.
     if (health.available && !shard.available)
       shard.why = row_examiner{row, out.replicas, *view.map, judge.nodes()}.obstacle();
@@ -221,7 +245,8 @@ keyspace_status status_of(const keyspace_entry& keyspace, const shard_map& map, 
   out.dropping = settings.dropping();
   out.auto_shards = settings.auto_shards();
   out.split_refusal = settings.split_refusal();
-  if (!settings.dropping() && map.is_splitting(keyspace))
+  const auto is_pending = [&](const shard_row& row) { return is_handover_pending(*row, map); };
+  if (!settings.dropping() && (settings.split_to() != 0 || std::ranges::any_of(keyspace.shards, is_pending)))
     out.split.shards = std::max(settings.shards(), settings.split_to());
   const auto nodes = nodes_in(record);
   for (const auto& row : keyspace.shards)

@@ -739,7 +739,7 @@ class Cluster(_Store):
         self._json("PUT", keyspace._root, json.dumps(given))
         return keyspace
 
-    def split_keyspace(self, name: str, shards: int | None = None, force: bool = False,
+    def split_keyspace(self, name: str, shards: int | str | None = None, force: bool = False,
                        timeout: float = 600.0) -> None:
         """Gives a keyspace more shards while it serves, and waits until they have taken over.
 
@@ -748,10 +748,17 @@ class Cluster(_Store):
         timeout: Seconds until TimeoutError is raised. The split then continues.
         """
         keyspace = self.keyspace(name)
+        if isinstance(shards, str):
+            if not shards.isdecimal():
+                raise ValueError(f"shards is {shards!r}; it must be a number. "
+                                 'To split automatically, call create_keyspace with shards="auto"')
+            shards = int(shards)
+        if not timeout >= 0:
+            raise ValueError(f"timeout is {timeout!r}; it must be a number of seconds")
         # The request names the count, so that a retry cannot double again.
         if shards is None:
             before = keyspace.describe()
-            shards = before["split"]["shards"] if "split" in before else 2 * len(before["shards"])
+            shards = int(before["split"]["shards"]) if "split" in before else 2 * len(before["shards"])
         self._json("POST", keyspace._root + "/split" + ("?force=true" if force else ""),
                    json.dumps({"shards": shards}))
         keyspace._wait("is still splitting", lambda now: "split" not in now, timeout)
@@ -2184,6 +2191,10 @@ class _Lane:
         except Exception as failure:
             reason = failure  # The next request for the lease shows whether it is final.
         with self.changed:
+            if not is_obsolete() and isinstance(reason, Refused) and (reason.shards or 0) > self.shards:
+                self.worker.names_count = True
+                with contextlib.suppress(Refused):
+                    self.worker.divide(reason.shards or 0)
             if not is_obsolete():
                 self.stream, self.failed_node = None, stream.at
                 self._pause_after(reason)

@@ -127,6 +127,7 @@ class Checkout(unittest.TestCase):
         self.assertCountEqual([int(order) for _, order in mails], self.paid)
         self.assertEqual(len({mail_id for mail_id, _ in mails}), len(mails))
         self.assertIsNone(mailer.poll())
+        self.assertNotIn("name the count", self.cluster.log("mailer"))
 
 
 class Refusal(unittest.TestCase):

@@ -37,7 +37,8 @@ class SplitCommand(unittest.TestCase):
         self.cli("keyspace", "create", "users", "--shards=1", "--wait=1m")
         for key in "abcdef":
             self.node.ok("PUT", f"/keyspaces/users/kv/{key}{WAIT}", key)
-        self.assertEqual(len(self.cli("keyspace", "split", "--wait", "users")["shards"]), 2)
+        split = self.cluster.cli("--timeout=30s", "keyspace", "split", "--wait", "users")
+        self.assertRegex(split.stdout, rb"users\t2\t.*\t(stable|[12] pruning)\n")
         repeated = self.cli("keyspace", "split", "users", "--shards=2", "--wait", "1m")
         self.assertEqual(len(repeated["shards"]), 2)
         for count in 4, "4", 4.0:
@@ -45,6 +46,8 @@ class SplitCommand(unittest.TestCase):
             self.assertEqual((len(done["shards"]), "split" in done), (4, False))
         client = self.enterContext(quorate.Cluster(self.node.address, patience=60, identity=None))
         client.split_keyspace("users", timeout=TIMEOUT_SECONDS)
+        client.split_keyspace("users", "8", timeout=TIMEOUT_SECONDS)
+        self.assertRaisesRegex(ValueError, "create_keyspace", client.split_keyspace, "users", "auto")
         client.cancel_split("users")
         self.assertEqual(len(self.node.wait_until_stable("users")), 8)
         for key in "abcdef":
@@ -57,6 +60,9 @@ class SplitCommand(unittest.TestCase):
                 (1, "cannot be merged", "split", "three", "--shards=1"),
                 (1, "no room", "split", "three", "--shards=768"),
                 (1, "keyspace split three --shards=6", "create", "three", "--shards=6"),
+                (1, "cannot be merged; omit", "create", "three", "--shards=2"),
+                (0, "nothing was cancelled", "split", "three", "--cancel"),
+                (2, "keyspace create three --shards=auto", "split", "three", "--shards=auto"),
                 (2, "from 1 to 1024", "split", "three", "--shards=0"),
                 (2, "may also be auto", "create", "three", "--shards=many"),
                 (2, "cannot be combined", "split", "three", "--cancel", "--force"),
@@ -69,6 +75,26 @@ class SplitCommand(unittest.TestCase):
         self.assertEqual((len(unchanged["shards"]), "split" in unchanged), (3, False))
 
 
+class AfterASplit(unittest.TestCase):
+    def test_a_user_without_rights_and_a_removal_learn_their_obstacle(self):
+        cluster = self.enterContext(Cluster(size=1))
+        [first] = cluster.start()
+        cluster.join()
+        first.ok("PUT", "/keyspaces/users" + WAIT, {"shards": 2, "replicas": 1})
+        first.wait_until_stable("users", lambda now: sorted(s["members"] for s in now) == [["n1"], ["n2"]])
+        first.ok("PUT", "/access/users/bob", {"roles": []})
+        token = first.ok("POST", "/access/tokens", {"user": "bob"}).json()["token"]
+        (cluster.path / "token").write_text(token)
+        denied = cluster.cli("--token-file=token", "keyspace", "split", "users")
+        self.assertIn(b"may administer", denied.stderr)
+
+        self.assertEqual(cluster.cli("keyspace", "split", "users", "--wait").returncode, 0)
+        wait_until("the removal's cause", lambda: b"old shards of a split" in cluster.cli(
+            "member", "remove", "n2", "--timeout=2s", "--wait=1s").stderr)
+        [draining] = findings(cluster, "draining")
+        self.assertIn("old shards of a split", draining["message"])
+
+
 class GrowingCluster(unittest.TestCase):
     def test_only_an_automatic_keyspace_splits_and_doctor_explains_the_others(self):
         cluster = self.enterContext(Cluster(size=1, tls=False, settings="""
@@ -76,6 +102,7 @@ class GrowingCluster(unittest.TestCase):
             timeouts { split-after = 1s, split-interval = 1s, suspect = 2s }"""))
         [first] = cluster.start()
         self.assertEqual(len(first.wait_until_stable("grows")), 1)
+        self.assertIn(b"grows splits automatically", cluster.cli("keyspace", "list").stderr)
         created = first.ok("PUT", "/keyspaces/fixed" + WAIT, {"shards": "AUTO", "replicas": 1})
         self.assertTrue(created.json()["auto_shards"])
         self.assertNotIn("auto_shards", first.ok("PUT", "/keyspaces/fixed" + WAIT, {"shards": 1}).json())
@@ -93,6 +120,10 @@ class GrowingCluster(unittest.TestCase):
         [stuck] = wait_until("the cause", lambda: [
             one for one in findings(cluster, "shard_split") if "blocked" in one["message"]])
         self.assertIn("waiting for n2", stuck["message"])
+        self.assertIn("shards without a majority", stuck["remedy"])
+        metrics = first.ok("GET", "/metrics").body
+        self.assertIn(b'quorate_shard_split_state{keyspace="spread"} 2', metrics)
+        self.assertIn(b'quorate_shard_split_state{keyspace="fixed"} 0', metrics)
         self.assertIn(b"splitting into 4", cluster.cli("keyspace", "list").stdout)
         waited = cluster.cli("keyspace", "split", "spread", "--wait=1", "--timeout=2s")
         self.assertEqual((waited.returncode, b"waiting for n2" in waited.stderr), (4, True))

@@ -827,6 +827,7 @@ TEST_CASE("a doubling needs room on each node for two more replicas of each shar
   CHECK(c.settings().shards() == 3);
   CHECK(c.status().split.blocked);
   CHECK(has(c.status().split.why, "n2 needs disk space"));
+  CHECK(has(c.status().split.why, "disk reserve"));
   set_room({300, 9});
   CHECK(c.settings().shards() == 6);
 }

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // How the shard map splits a keyspace, and what drops, restores and claims do to a split.
+#include "runtime/shards/keyspace_status.hpp"
+#include "runtime/shards/map_claims.hpp"
 #include "tests/runtime/shards/split_fixture.hpp"
 
 namespace quorate::testing::map_split_test {
@@ -212,6 +214,25 @@ TEST_CASE("a parent is set aside when both children are restored") {
   m.restore(2);
   CHECK(m.map->was_removed(group_id{m.original[1]->group()}));
   CHECK(m.loaded().was_replaced(group_id{m.original[1]->group()}));
+}
+
+TEST_CASE("lost children need a recovery, and are no split in progress") {
+  two_shards m;
+  m.double_towards(4);
+  const auto described = [&] { return status_of(*m.map->find("users"), *m.map, m.record); };
+  CHECK(described().split.shards == 4);
+  const auto child = m.shard(3);
+  SUBCASE("the map knows their replicas") {
+    recover_from(m, backup_of(m));
+  }
+  SUBCASE("the map has missed the doubling") {
+    recover_from(m, m.before);
+    m.must(claim_from(*child));
+  }
+  CHECK(described().split.shards == 0);
+  const auto why = described().shards.at(0).why;
+  CHECK(why.find("quorate keyspace recover users") != std::string::npos);
+  CHECK(why.find("--empty") == std::string::npos);
 }
 
 TEST_CASE("claims double a recovered keyspace again, and an unsealed parent finishes its split") {
