@@ -166,9 +166,8 @@ std::optional<claim_step> step_into_keyspace(const shard_map& map, const keyspac
     return std::nullopt;
   if (count == 2 * row.shards())
     return fits_as_parent(map, keyspace, claim) ? std::optional{plan} : std::nullopt;
-  if (claim.first_child() != 0 || is_parent(row))
-    return claim_step{claim_action::set_aside};
-  return std::nullopt;
+  // The second doubling has waited for all children of the first. A replica that shows no seal has missed it.
+  return claim_step{claim_action::set_aside};
 }
 
 void put_claimed_row(map_editor& editor, shards::Shard row, const shards::Claim& claim) {
@@ -189,11 +188,12 @@ void put_claimed_row(map_editor& editor, shards::Shard row, const shards::Claim&
   row.set_ended(is_shown_sealed(halves, claim));
   row.set_split_step(editor.version());
   row.set_level(std::max(row.level(), shard_split_level));
-  link_children(editor, std::move(row), first_child != 0 ? first_child : editor.next_groups(2));
+  link_children(editor, std::move(row), first_child);
 }
 
 void link_children(map_editor& editor, shards::Shard parent, std::uint32_t first_child) {
-  parent.set_first_child(first_child);
+  const auto has_new_ids = first_child == 0;
+  parent.set_first_child(has_new_ids ? editor.next_groups(2) : first_child);
   const auto& keyspace = *editor.map().find(parent.keyspace());
   if (keyspace.settings.shards() != 2 * parent.shards())
     return mark_sealed(editor, std::move(parent));
@@ -201,12 +201,12 @@ void link_children(map_editor& editor, shards::Shard parent, std::uint32_t first
   auto complete = true;
   for (const auto half : {0U, 1U}) {
     const auto& slot = *halves.at(half);
-    const group_id child{first_child + half};
+    const group_id child{parent.first_child() + half};
     const auto is_own = slot.parent() == parent.group();
     if (slot.group() == child.value && (is_own || !is_placeholder(slot))) {
       complete = complete && is_own;
     } else if ((is_own || is_placeholder(slot)) &&
-               (slot.group() == child.value || is_unknown_group(editor.map(), child.value))) {
+               (has_new_ids || slot.group() == child.value || is_unknown_group(editor.map(), child.value))) {
       displace_parent_of(editor, slot, parent.group());
       editor.adopt_group(child);
       editor.put(unknown_child_row(editor, parent, half));

@@ -54,6 +54,7 @@ step_into_keyspace(const shard_map& map, const keyspace_entry& keyspace, const s
 void put_claimed_row(map_editor& editor, shards::Shard row, const shards::Claim& claim);
 
 /// Makes the groups from `first_child` on the children of a lost parent, as placeholders unless they have their rows already.
+/// If `first_child` is 0, the children get new IDs.
 void link_children(map_editor& editor, shards::Shard parent, std::uint32_t first_child);
 
 /// Records the seal of a lost parent with these members, and gives a plan to each child that has none.

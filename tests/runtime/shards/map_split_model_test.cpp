@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The shard map under random orders of splits, moves, reports, recoveries of group 0 and claims. Each group is modelled as one
-// atomic replica, which acts on the last row that it has seen, even if that is of a lost history.
+// atomic replica, which acts on the last row that it has seen, even if that is of a lost history. In some runs a group also
+// has a replica that has fallen behind, and only claims.
 #include "actors/prng.hpp"
 #include "runtime/shards/map_claims.hpp"
 #include "tests/runtime/shards/split_fixture.hpp"
+#include "tests/tier.hpp"
 
 #include <algorithm>
 #include <array>
+#include <cstdlib>
 #include <utility>
 
 namespace quorate::testing::map_split_model_test {
@@ -32,7 +35,8 @@ struct model_group {
 
 class split_model {
 public:
-  explicit split_model(std::uint64_t seed) : random_(seed) {
+  explicit split_model(std::uint64_t seed)
+      : random_(seed), recovery_rate_(seed % 3 == 0 ? 3 : 1), has_laggards_(seed % 2 == 0) {
     m_.record.set_level(shard_split_level);
     backups_.push_back(backup_of(m_));
     REQUIRE(m_.run(creation("users", {{1, 2, 3}, {2, 3, 4}})) == errc::ok);
@@ -42,7 +46,7 @@ public:
 
   void take_random_step() {
     const auto choice = random_.below(200);
-    if (choice < 1 && random_.chance(60))
+    if (choice < recovery_rate_ && random_.chance(60))
       recover();
     else if (choice < 5)
       backups_.push_back(backup_of(m_));
@@ -52,6 +56,8 @@ public:
       write(static_cast<std::uint32_t>(random_.below(key_count)));
     else if (choice < 80)
       deliver();
+    else if (choice < 95 && has_laggards_)
+      step_laggard();
     else
       step_group(std::next(groups_.begin(), static_cast<int>(random_.below(groups_.size())))->first);
     check_invariants();
@@ -143,15 +149,33 @@ private:
       send_report(groups_.at(id));
   }
 
+  void step_laggard() {
+    if (laggards_.empty() || random_.chance(15)) {
+      laggards_.insert(*std::next(groups_.begin(), static_cast<int>(random_.below(groups_.size()))));
+      return;
+    }
+    const auto laggard = std::next(laggards_.begin(), static_cast<int>(random_.below(laggards_.size())));
+    if (random_.chance(5) || m_.map->was_removed(group_id{laggard->first}))
+      laggards_.erase(laggard);
+    else if (random_.chance(20))
+      take_row(laggard->second);
+    else
+      send_claim(laggard->second);
+  }
+
+  void take_row(model_group& group) const {
+    if (const auto row = m_.map->find(group_id{group.row.group()}); row && !row->holders().empty()) {
+      group.row = *row;
+      group.history = m_.map->history();
+    }
+  }
+
   void follow(std::uint32_t id) {
     if (m_.map->was_removed(group_id{id})) {
       groups_.erase(id);
       return;
     }
-    if (const auto row = m_.map->find(group_id{id}); row && !row->holders().empty()) {
-      groups_.at(id).row = *row;
-      groups_.at(id).history = m_.map->history();
-    }
+    take_row(groups_.at(id));
     for (const auto& child : m_.map->rows())
       if (child->parent() == id && !child->holders().empty())
         assigned_children_[child->group()] = {*child, m_.map->history()};
@@ -165,13 +189,15 @@ private:
       group.plan = row.plan();
       group.members = ids_in(row.target());
       ++group.epoch;
+    } else if (row.lost()) {
+      return;
     } else if (row.split_step() > group.step) {
       group.step = row.split_step();
       group.prepared = !refuses;
     } else if (row.split_step() == 0 && group.prepared && row.version() > group.step) {
       group.step = row.version();
       group.prepared = false;
-    } else if (!row.lost() && group.prepared && group.step == row.split_step()) {
+    } else if (group.prepared && group.step == row.split_step() && group.plan == row.plan()) {
       group.first_child = row.first_child();
     }
   }
@@ -191,7 +217,8 @@ private:
     }
   }
 
-  void send_report(const model_group& group) {
+  /// Returns whether the replica has anything to claim.
+  bool send_claim(const model_group& group) {
     shards::Report report;
     report.set_group(group.row.group());
     auto& claim = *report.mutable_claim();
@@ -201,11 +228,18 @@ private:
     claim.set_first_child(group.first_child);
     claim.mutable_members()->Add(group.members.begin(), group.members.end());
     const auto is_foreign = group.history != m_.map->history();
-    if ((is_foreign || group.row.lost() || group.first_child != 0) && is_new_claim(*m_.map, m_.record, claim))
-      return in_flight_.push_back(report);
-    if (is_foreign)
+    const auto is_due =
+        (is_foreign || group.row.lost() || group.first_child != 0) && is_new_claim(*m_.map, m_.record, claim);
+    if (is_due)
+      in_flight_.push_back(report);
+    return is_due;
+  }
+
+  void send_report(const model_group& group) {
+    if (send_claim(group) || group.history != m_.map->history())
       return;
-    report.clear_claim();
+    shards::Report report;
+    report.set_group(group.row.group());
     report.set_plan(group.plan);
     report.set_epoch(group.epoch);
     report.set_ended(group.first_child != 0);
@@ -241,8 +275,11 @@ private:
   }
 
   prng random_;
+  std::uint64_t recovery_rate_;
+  bool has_laggards_;
   stored_map m_{4};
   std::map<std::uint32_t, model_group> groups_;
+  std::map<std::uint32_t, model_group> laggards_;
   std::map<std::uint32_t, model_group> assigned_children_;
   std::set<std::uint32_t> cloned_;
   std::vector<shards::Report> in_flight_;
@@ -253,7 +290,12 @@ private:
 }  // namespace
 
 TEST_CASE("splits keep every write and finish, whichever backups group 0 is recovered from") {
-  for (std::uint64_t seed = 1; seed <= 60; ++seed) {
+  const auto* wanted = std::getenv("QUORATE_SEEDS");
+  const auto seeds = wanted != nullptr ? std::stoull(wanted) : seeds_for_tier(1'200);
+  std::set<std::uint64_t> chosen{1'836};  // a replica misses two doublings
+  for (std::uint64_t seed = 1; seed <= seeds; ++seed)
+    chosen.insert(seed);
+  for (const auto seed : chosen) {
     CAPTURE(seed);
     split_model model{seed};
     for (int step = 0; step < 1'500; ++step)

@@ -271,6 +271,34 @@ TEST_CASE("claims double a recovered keyspace again, and an unsealed parent fini
   CHECK_FALSE(m.map->is_splitting(*m.map->find("users")));
 }
 
+TEST_CASE("an unsealed parent that knows of no children gets new ones, and serves again") {
+  two_shards m;
+  m.double_towards(4);
+  const auto child = m.shard(3);
+  recover_from(m, {});
+  m.must(claim_from(*child));
+  m.must(claim_from(*m.original[0]));
+  CHECK_FALSE(m.changes(removing_parents(m)));
+  m.must(finishing(*m.parent(0)));
+  for (const auto number : {0U, 1U}) {
+    CHECK_FALSE(m.shard(number)->lost());
+    CHECK(m.map->unsealed_parent(*m.shard(number)) == m.parent(0));
+  }
+}
+
+TEST_CASE("a replica that has missed two doublings is set aside") {
+  two_shards m;
+  m.double_towards(4);
+  m.finish_plans();
+  m.double_towards(8);
+  const auto grandchild = m.shard(0);
+  recover_from(m, {});
+  m.must(claim_from(*grandchild));
+  m.must(claim_from(*m.original[0]));
+  CHECK(m.map->keyspaces().size() == 1);
+  CHECK(m.map->was_replaced(group_id{m.original[0]->group()}));
+}
+
 TEST_CASE(
     "a shard that was restored after a recovery does not get the children of the group that it replaced") {
   two_shards m;
