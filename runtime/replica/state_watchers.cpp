@@ -13,7 +13,10 @@ namespace {
 /// The top two bits of a read's token if the feed waits for it. The other bits are watch_state::barrier.
 constexpr std::uint64_t feed_read = std::uint64_t{1} << 62;
 
+/// Only pruning needs to know it, so other groups are spared the work.
 bool is_first_alive_member(const replica_view& group, time_point now) {
+  if (!group.setup.shard || group.setup.shard->row->split_from() == 0)
+    return false;
   return std::ranges::none_of(group.peers.alive(now), [&](node_id node) {
     return node < group.self() && is_member(group.state.record(), node);
   });
@@ -41,7 +44,7 @@ void state_watchers::notify(const replica_view& group, replica_out& o) {
   if (clock_ && (!serves || !clock_->beyond || next > *clock_->beyond)) {
     clock_.reset();
     o.send_now(group.self(), clock_moved{serves ? group.state.view() : nullptr, next,
-                                         group.setup.shard && is_first_alive_member(group, o.now())});
+                                         is_first_alive_member(group, o.now())});
   }
   if (!feed_) {
     if (!group.state.running())
