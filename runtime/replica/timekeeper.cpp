@@ -6,6 +6,7 @@
 #include "protocols/quorum.hpp"
 #include "runtime/messages/opening_nonce.hpp"
 #include "runtime/replica/resting_clocks.hpp"
+#include "runtime/shards/pruning_machine.hpp"
 #include "runtime/state/machine_view.hpp"
 
 #include <algorithm>
@@ -26,6 +27,17 @@ constexpr duration out_of_service = 1s;
 // A rest delays deadlines by two commit latencies, so the clock runs for many of them before each.
 constexpr duration run_before_rest = 2s;
 constexpr int latencies_before_rest = 50;
+
+/// A step of pruning delays the clients' commands behind it. So only one is in flight, and the pause after it is a multiple
+/// of its latency, which grows with the load. The longest pause precedes the first step, while other shards are being cloned.
+time_point next_pruning_step(time_point proposed, time_point executed) {
+  constexpr duration pause_max = 500ms;
+  constexpr duration lost_after = 2s;
+  constexpr int latencies_per_pause = 3;
+  if (proposed > executed)
+    return proposed + lost_after;
+  return executed + std::clamp(latencies_per_pause * (executed - proposed), unfinished, pause_max);
+}
 
 }  // namespace
 
@@ -169,14 +181,16 @@ time_point timekeeper::serve(seen& s, const store_view& state, out& o) {
   auto at = std::max(s.since, s.proposed) + std::max(s.pace.takeover_timeout(), 4 * longest) +
             std::max(every, 2 * longest) * *before_me;
   // Pruning has no keeper, so nothing else would let another member take over for good.
-  const auto stands_in = is_first_alive_ && s.clock.keeper == node_id{};
-  if (s.clock.unfinished && (*before_me == 0 || stands_in))
+  const auto prunes = s.clock.service == pruning_service && (*before_me == 0 || is_first_alive_);
+  if (prunes)
+    at = next_pruning_step(s.proposed, s.since);
+  else if (s.clock.unfinished && *before_me == 0)
     at = s.proposed + unfinished;
   else if (*before_me == 0)
     at = s.pending ? s.proposed + std::max(s.pace.takeover_timeout(), 2 * s.pace.latency())
                    : s.pace.next_step_at();
   if (o.now() < at)
-    return at;
+    return prunes ? std::min(at, o.now() + unfinished) : at;
   const auto step = s.clock.awaited ? s.pace.step_ms(o.now()) : 0;
   s.proposed = o.now();
   if (step > 0 && !s.pending)

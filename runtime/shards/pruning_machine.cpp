@@ -4,14 +4,13 @@
 #include "actors/machine_wrapper.hpp"
 
 #include <algorithm>
+#include <atomic>
 #include <stdexcept>
 
 namespace quorate {
 
 namespace {
 
-/// No service has this ID.
-constexpr service_id pruning_service = own_services_from - 1;
 /// Logs contain it, so it must never change.
 constexpr std::string_view prune_command = "?prune";
 static_assert(prune_command.front() == pruning_service);
@@ -41,6 +40,7 @@ public:
         return;
       if (needs_pruning(state))
         prune(state);
+      ++steps_;
       answers.emplace_back();
       commands = commands.subspan(before + 1);
     }
@@ -49,7 +49,8 @@ public:
   [[nodiscard]] std::vector<machine_clock> clocks(const store_view& state) const override {
     auto all = machine_wrapper::clocks(state);
     // The timekeeper remembers a clock that disappears, so a finished one stays in the list.
-    all.push_back({.service = pruning_service, .keeper = {}, .unfinished = needs_pruning(state)});
+    all.push_back(
+        {.service = pruning_service, .ms = steps_, .keeper = {}, .unfinished = needs_pruning(state)});
     return all;
   }
   [[nodiscard]] std::string move_clock(const machine_clock& from, std::uint64_t ms,
@@ -75,6 +76,9 @@ public:
   [[nodiscard]] bool needs_time(const command_view& command) const override {
     return !is_prune_command(command) && machine_wrapper::needs_time(command);
   }
+
+private:
+  std::atomic<std::uint64_t> steps_ = 0;  ///< no part of the state; it only paces the timekeeper
 };
 
 }  // namespace

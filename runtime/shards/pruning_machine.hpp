@@ -9,6 +9,10 @@
 
 namespace quorate {
 
+/// The ID of the clock that drives pruning. No service has it. Its `ms` counts the steps that this replica has executed since
+/// its start.
+inline constexpr service_id pruning_service = own_services_from - 1;
+
 /// Returns a machine that has one more clock. It is `unfinished` while `inner` needs pruning, so the
 /// timekeeper keeps ordering its command, which calls shard_aware::prune. All else is passed on to `inner`.
 [[nodiscard]] std::unique_ptr<state_machine> make_pruning_machine(std::unique_ptr<state_machine> inner);

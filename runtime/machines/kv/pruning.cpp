@@ -11,8 +11,8 @@ namespace quorate::kvs {
 namespace {
 
 // What one step reads. Changing these numbers needs a new feature level.
-constexpr std::size_t pruned_keys_max = 2'048;
-constexpr std::size_t pruned_key_bytes_max = 1U << 20;
+constexpr std::size_t pruned_keys_max = 512;
+constexpr std::size_t pruned_key_bytes_max = 256U << 10;
 
 }  // namespace
 

@@ -2,10 +2,12 @@
 // Keys expire on time, and never early, when the clock's commands are slow to commit.
 #include "runtime/replica/timekeeper.hpp"
 
+#include "actors/machine_wrapper.hpp"
 #include "actors/memory/memory_store.hpp"
 #include "actors/messages.pb.h"
 #include "runtime/machines/kv/key_value.hpp"
 #include "runtime/machines/kv/reading.hpp"
+#include "runtime/shards/pruning_machine.hpp"
 #include "runtime/state/machine_view.hpp"
 #include "tests/harness/core/lone_role.hpp"
 
@@ -24,8 +26,9 @@ constexpr node_id n1{1};
 /// A timekeeper and its replica, whose commands commit in order after a given latency.
 class slow_cluster {
 public:
-  slow_cluster(std::function<duration()> latency, std::uint32_t level)
-      : latency_(std::move(latency)), level_(level) {
+  slow_cluster(std::function<duration()> latency, std::uint32_t level,
+               std::shared_ptr<state_machine> machine = std::make_shared<key_value>())
+      : latency_(std::move(latency)), level_(level), machine_(std::move(machine)) {
     wire::Epoch epoch;
     epoch.add_members()->set_id(n1.value);
     store_batch record;
@@ -58,6 +61,15 @@ public:
     return {std::ranges::min(late), std::ranges::max(late)};
   }
 
+  /// Lets `span` pass, and returns the largest number of commands that were in flight.
+  std::size_t most_in_flight(duration span) {
+    std::size_t most = 0;
+    for (const auto end = role_.now() + span; role_.now() < end; pass(5ms))
+      most = std::max(most, proposed_.size());
+    return most;
+  }
+
+  [[nodiscard]] std::uint64_t batches() const { return next_.value; }
   [[nodiscard]] std::size_t longest_head() const { return longest_head_; }
 
 private:
@@ -102,7 +114,7 @@ private:
 
   std::function<duration()> latency_;
   std::uint32_t level_;
-  std::shared_ptr<key_value> machine_ = std::make_shared<key_value>();
+  std::shared_ptr<state_machine> machine_;
   memory_store rows_;
   log_index next_;
   lone_role<timekeeper> role_{n1, boot_id{1}, machine_};
@@ -112,7 +124,24 @@ private:
   std::size_t longest_head_ = 0;
 };
 
+struct never_pruned final : machine_wrapper {
+  never_pruned() : machine_wrapper(std::make_unique<key_value>()) {}
+  [[nodiscard]] bool needs_pruning(const store_view&) const override { return true; }
+  void prune(machine_state&) const override {}
+};
+
 }  // namespace
+
+TEST_CASE("pruning has one step in flight, and leaves most of the time to other commands") {
+  for (const auto latency : {20ms, 100ms, 1'000ms}) {
+    CAPTURE(latency.count());
+    slow_cluster shard{[=] { return latency; }, 8, make_pruning_machine(std::make_unique<never_pruned>())};
+    CHECK(shard.most_in_flight(20s) == 1);
+    const auto period = latency + std::min(3 * latency, 500ms);
+    CHECK(shard.batches() <= static_cast<std::uint64_t>(20s / period));
+    CHECK(shard.batches() >= static_cast<std::uint64_t>(10s / period));
+  }
+}
 
 TEST_CASE("a key expires within 0.6 s and five commit latencies, whatever its TTL") {
   for (const auto latency : {5ms, 80ms, 160ms, 400ms, 750ms, 1'500ms}) {
