@@ -35,6 +35,12 @@ RUNS = {
     "shard-idle": ("scale -- --only=idle", [Table("shard-idle", ["", "change"])]),
     "shard-faults": ("scale -- --only=faults --connections=24", [
         Table("shard-faults", ["event", "p99 ms", "slowest ms", "failed"])]),
+    "shard-split": ("scale -- --only=split", [
+        Table("shard-split", ["keys of 1 KiB", "seconds", "commands/s", "p99 ms", "slowest ms", "failed"])]),
+    "shard-spread": ("scale -- --only=overhead,spread,auto", [
+        Table("shard-overhead", ["unsharded", "3 shards", "ratio"]),
+        Table("shard-spread", ["sent to", "3 nodes", "12 nodes", "ratio"]),
+        Table("shard-auto", ["created on nodes", "shards", "CPU µs per node and put", "ratio"])]),
     "sync": ("sync -- --random", [
         Table("sync", ["node", "received MiB", "seconds", "% of plain copy", "p99 before ms",
                        "p99 during sync ms"])]),
