@@ -6,6 +6,7 @@
 #include "tests/process/wrapped_node.hpp"
 
 #include <doctest/doctest.h>
+#include <elf.h>
 
 #include <algorithm>
 #include <fstream>
@@ -63,6 +64,19 @@ std::size_t kib_of(process_cluster& cluster, const std::string& field) {
   return 0;
 }
 
+/// The address space that the running node's program takes, without its libraries.
+std::size_t image_kib_of(process_cluster& cluster) {
+  std::ifstream in{"/proc/" + std::to_string(cluster.id(1)) + "/exe", std::ios::binary};
+  Elf64_Ehdr header{};
+  in.read(reinterpret_cast<char*>(&header), sizeof header);
+  in.seekg(static_cast<std::streamoff>(header.e_phoff));
+  std::size_t bytes = 0;
+  for (Elf64_Phdr part{}; header.e_phnum-- > 0 && in.read(reinterpret_cast<char*>(&part), sizeof part);)
+    bytes += part.p_type == PT_LOAD ? part.p_memsz : 0;
+  REQUIRE(bytes > 0);
+  return bytes / 1024;
+}
+
 /// Starts a node under each of these limits, and loads it. How many ended before they were asked to.
 int starve(const std::vector<std::string>& limits, int appends) {
   int ended = 0;
@@ -93,17 +107,19 @@ int starve(const std::vector<std::string>& limits, int appends) {
 // A sanitizer wants terabytes of addresses.
 TEST_CASE("a node that gets no more memory says so and ends, at whatever moment" * doctest::skip(sanitized)) {
   std::size_t needs = 0;
+  std::size_t program_kib = 0;
   {
     process_cluster cluster{lone_node()};
     REQUIRE(cluster.start());
     needs = kib_of(cluster, "VmPeak:");
+    // With room for the stack and the loader.
+    program_kib = image_kib_of(cluster) + 1024;
     REQUIRE(cluster.stop(1));
   }
   REQUIRE(needs > 0);
   std::vector<std::string> limits;
-  // Between 35 and 47 MiB, which is left out, the libraries end the process before `main` begins.
+  // A few MiB above the program's size, which is left out, the libraries end the process before `main` begins.
   // Below the size of the program itself, the kernel ends it inside `execve`.
-  constexpr std::size_t program_kib = 33 * 1024;
   for (const auto percent : {10u, 15u, 25u, 30u, 40u, 50u, 60u, 75u, 90u})
     limits.push_back("-v " + std::to_string(std::max(needs * percent / 100, program_kib)));
   CHECK(starve(limits, 60) > 2);
