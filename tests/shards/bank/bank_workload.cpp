@@ -61,7 +61,8 @@ group_books read_books(bool central, const store_view& machine_rows) {
   rows->scan(effect_rows::event, store_keys::end_of(effect_rows::event),
              [&](std::string_view, std::string_view row) {
                const auto event = effect_rows::parse<effect_wire::Event>(row);
-               if (event.has_from())  // pruning leaves only the place of a foreign event
+               // Pruning leaves only the place of a foreign event.
+               if (event.has_from() || !event.body().empty())
                  books.events.push_back(decode_value<Credit>(event.body()).value_or(Credit{}).id);
                return true;
              });
