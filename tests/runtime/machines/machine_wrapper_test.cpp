@@ -201,6 +201,15 @@ public:
     record("check_split");
     return {};
   }
+  [[nodiscard]] status check_clients_for_split(const store_view&) const override {
+    record("check_clients_for_split");
+    return {};
+  }
+  [[nodiscard]] status prepare_split(machine_state&) const override {
+    record("prepare_split");
+    return {};
+  }
+  void cancel_split(machine_state&) const override { record("cancel_split"); }
   void inherit(machine_state&, std::uint32_t earlier_shards) const override {
     record("inherit", earlier_shards);
   }
@@ -268,6 +277,9 @@ std::vector<std::string> call_all_hooks(machine_wrapper& machine, std::string_vi
       [&] { machine.run_in_shard(12); },
       [&] { machine.set_shard("k", 11); },
       [&] { return machine.check_split(state); },
+      [&] { return machine.check_clients_for_split(state); },
+      [&] { return machine.prepare_split(state); },
+      [&] { machine.cancel_split(state); },
       [&] { machine.inherit(state, 3); },
       [&] { return machine.needs_pruning(state); },
       [&] { machine.prune(state); },
