@@ -172,7 +172,7 @@ reply follow_split(const invocation& args, endpoints& cluster, const std::string
   }
 }
 
-/// Reads the keyspace before a change. Who may not even read it lacks the permission for the change too.
+/// Reads the keyspace before a change. A user who may not read it may not change it either.
 keyspace_info keyspace_before_split(endpoints& cluster, const std::string& path) {
   try {
     return parse_keyspace(parse_object(ask(cluster, {"GET", path}).body));

@@ -10,7 +10,7 @@
 
 namespace quorate {
 
-/// What turns a copy of a sealed parent's store into its child's.
+/// The edit that turns a copy of a sealed parent's store into its child's.
 struct child_state {
   store_batch changes;
   log_index next;  ///< at which the child's log begins

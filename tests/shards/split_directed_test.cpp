@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What clients and operators see of a split, and of a fault at each of its steps.
+// Directed simulations of a split, with a fault at each of its steps.
 #include "runtime/machines/kv/kv.pb.h"
 #include "runtime/machines/kv/requests.hpp"
 #include "runtime/shards/replica_messages.hpp"
