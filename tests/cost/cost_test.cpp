@@ -3,6 +3,8 @@
 #include "actors/sanitized.hpp"
 #include "quorate/pool.hpp"
 #include "quorate/replicate.hpp"
+#include "quorate/workflow.hpp"
+#include "runtime/effects/workflow_requests.hpp"
 #include "runtime/embed/local_cluster.hpp"
 #include "runtime/machines/actor_machine.hpp"
 #include "runtime/machines/kv/requests.hpp"
@@ -24,6 +26,7 @@ namespace {
 constexpr std::size_t rounds = 100;
 constexpr std::size_t key_count = 64;
 constexpr std::size_t value_bytes = 100;
+constexpr std::size_t stream_credit_bytes = std::size_t{64} * 1024;
 constexpr std::chrono::seconds request_timeout{5};
 /// Within this time, the other nodes hear of a decision and execute it.
 constexpr std::chrono::milliseconds deferred_work_time{40};
@@ -47,6 +50,38 @@ struct visit_counter {
       void* volatile block = ::operator new(1);
       ::operator delete(block);
     }
+    return total;
+  }
+};
+
+/// Each page is an entity that counts its visits.
+struct page_entity {
+  static constexpr std::string_view keyspace = "pages";
+  bool publishes = false;
+
+  static std::string key(const std::string& page) { return page; }
+
+  [[nodiscard]] int on(const std::string& /*page*/, quorate::state& state) const {
+    auto visits = state.entity().value<int>("visits");
+    const auto total = visits.get_or() + 1;
+    visits.put(total);
+    if (publishes)
+      state.publish(total);
+    return total;
+  }
+};
+
+/// Visits a page in each step, and returns the page's last total.
+struct page_tour {
+  static constexpr std::string_view keyspace = "tours";
+  static constexpr int steps = 3;
+
+  static std::string key(const std::string& page) { return page; }
+
+  int run(const std::string& page, quorate::flow& flow) const {
+    auto total = 0;
+    for (auto step = 0; step < steps; ++step)
+      total = *flow.ask<page_entity>("page", page);
     return total;
   }
 };
@@ -92,24 +127,95 @@ client_request pool_request_for(const std::string& text) {
   return request;
 }
 
+template <class Class>
+client_request entity_request(std::string_view actor, const std::string& key) {
+  const auto encoded = encode_request<Class>(actor, key);
+  client_request request{token{}, request_kind::write, encoded.key, encoded.body, request_timeout};
+  request.shards = {.keyspace = std::string{Class::keyspace}, .machine = std::string{actor_machine_name}};
+  return request;
+}
+
+client_request page_request(const std::string& key) {
+  return entity_request<page_entity>("page", key);
+}
+
+client_request tour_request(const std::string& key) {
+  return entity_request<workflow<page_tour>>("tour", key);
+}
+
+/// One request of an operation, and its reply.
+struct exchange {
+  std::string key;
+  int number;  ///< counts the requests for this key, from 1
+  std::string_view response;
+};
+
+effect_wire::Event await_event(counted_cluster& cluster, const std::string& key) {
+  const auto rows = cluster.await_rows(request_timeout);
+  REQUIRE(rows.size() == 1);
+  effect_wire::Event event;
+  REQUIRE(event.ParseFromString(std::string{rows.front().bytes.view()}));
+  REQUIRE(event.from().key() == key);
+  return event;
+}
+
+void check_total(counted_cluster& /*cluster*/, const exchange& last) {
+  REQUIRE(decode_value<int>(last.response).value_or(0) == last.number);
+}
+
+void check_published_total(counted_cluster& cluster, const exchange& last) {
+  check_total(cluster, last);
+  REQUIRE(decode_value<int>(await_event(cluster, last.key).body()).value_or(0) == last.number);
+}
+
+void check_completed_tour(counted_cluster& cluster, const exchange& last) {
+  REQUIRE_MESSAGE(decode_value<bool>(last.response).value_or(false), "the request must start a new run");
+  const auto event = await_event(cluster, last.key);
+  REQUIRE(event.type() == std::string{workflow_messages::ended});
+  workflow_wire::Ended ended;
+  REQUIRE(ended.ParseFromString(event.body()));
+  REQUIRE_MESSAGE(ended.status() == workflow_wire::COMPLETED, ended.reason());
+  REQUIRE(decode_value<int>(ended.result()).value_or(0) == page_tour::steps);
+}
+
 struct operation {
   const char* name;
   client_request (*request)(const std::string& key);
   std::size_t requests_per_round = 1;
+  std::size_t keys = key_count;
+  /// Waits for the rest of the round, and checks its result. Null: the reply's code is enough.
+  void (*check)(counted_cluster& cluster, const exchange& last) = nullptr;
+  bool is_followed = false;  ///< a client of the first node follows the events of the request's shard
 };
 
+constexpr std::size_t warm_up_rounds = key_count;
 constexpr operation batch_of_puts{"batch", put_request, key_count};
 constexpr operation actor_command{"actor", visit_request};
 /// It bypasses the log, so one protocol is enough.
 constexpr operation pool_call{"pool", pool_request_for};
-constexpr std::array operations{operation{"put", put_request}, batch_of_puts, operation{"get", get_request},
-                                actor_command, operation{"keyspace", keyspace_request}};
+constexpr std::array operations{operation{"put", put_request},
+                                batch_of_puts,
+                                operation{"get", get_request},
+                                actor_command,
+                                operation{"keyspace", keyspace_request},
+                                operation{.name = "entity", .request = page_request, .check = check_total},
+                                operation{.name = "event",
+                                          .request = page_request,
+                                          .keys = 1,
+                                          .check = check_published_total,
+                                          .is_followed = true},
+                                operation{.name = "workflow",
+                                          .request = tour_request,
+                                          .keys = warm_up_rounds + rounds,
+                                          .check = check_completed_tour,
+                                          .is_followed = true}};
 
 void run_round(counted_cluster& cluster, const operation& what, std::size_t round) {
+  const auto key_of = [&](std::size_t i) { return "k" + std::to_string(10'000 + (round + i) % what.keys); };
   std::vector<client_request> requests;
   for (std::size_t i = 0; i < what.requests_per_round; ++i)
     // NOLINTNEXTLINE(performance-inefficient-vector-operation): costs.txt counts these allocations.
-    requests.push_back(what.request("k" + std::to_string(10'000 + (round + i) % key_count)));
+    requests.push_back(what.request(key_of(i)));
   const auto replies = cluster.submit(std::move(requests));
   REQUIRE(replies.size() == what.requests_per_round);
   for (const auto& reply : replies) {
@@ -118,30 +224,60 @@ void run_round(counted_cluster& cluster, const operation& what, std::size_t roun
       REQUIRE_MESSAGE((reply.batch != batch_id{} && reply.batch == replies.front().batch),
                       "the requests of a round must share one batch");
   }
+  if (what.check != nullptr)
+    what.check(cluster, {key_of(0), static_cast<int>(round / what.keys) + 1, replies.front().body.view()});
 }
 
-/// Counts the operation on a new cluster, after all its keys have been written.
-cost_table measure(const std::string& protocol, const operation& what, mutant waste = mutant::none) {
-  const auto name = protocol + "/" + what.name;
-  INFO(name);
-  auto spec = local_spec(std::string{actor_machine_name}, 3);
-  spec.protocol = protocol;
-  if (const auto keyspace = what.request("k").shards.keyspace; !keyspace.empty())
-    spec.keyspaces = {{.name = keyspace, .shards = 1}};
-  counted_cluster cluster{spec, actor_machine({replicate<visit_counter, std::string>("visits", {waste})}),
-                          what.request("k").for_pool ? pool_on_second_node() : nullptr};
-  cluster.run_for(std::chrono::seconds{3});
-  run_round(cluster, batch_of_puts, 0);
-  for (std::size_t round = 0; round < key_count; ++round)
-    run_round(cluster, what, round);
-  cluster.run_for(deferred_work_time);
-  static_cast<void>(cluster.take_counts());
-  for (std::size_t round = 0; round < rounds; ++round) {
+/// Contains all counted work. It is not inlined, so that callgrind's --toggle-collect can name it.
+[[gnu::noinline]] void run_measured_rounds(counted_cluster& cluster, const operation& what, mutant waste) {
+  for (auto round = warm_up_rounds; round < warm_up_rounds + rounds; ++round) {
     if (waste == mutant::extra_message)
       cluster.send_needless_message();
     run_round(cluster, what, round);
   }
   cluster.run_for(deferred_work_time);
+}
+
+/// The cluster has only the keyspaces, actors and pools that the operation needs.
+counted_cluster cluster_for(cluster_spec spec, const operation& what, mutant waste) {
+  const auto request = what.request("k");
+  const auto& keyspace = request.shards.keyspace;
+  std::vector<replicated_actor> actors{replicate<visit_counter, std::string>("visits", {waste})};
+  const auto add_keyspace = [&](replicated_actor actor) {
+    spec.keyspaces.push_back({.name = actor.keyspace.value(), .shards = 1, .machine = spec.machine});
+    actors.push_back(std::move(actor));
+  };
+  if (keyspace == page_entity::keyspace) {
+    add_keyspace(replicate<page_entity, std::string>("page", {.publishes = what.is_followed}));
+  } else if (keyspace == page_tour::keyspace) {
+    add_keyspace(replicate<page_entity, std::string>("page"));
+    add_keyspace(make_workflow<page_tour>("tour"));
+  } else if (!keyspace.empty()) {
+    spec.keyspaces = {{.name = keyspace, .shards = 1}};
+  }
+  return {spec, actor_machine(std::move(actors)), request.for_pool ? pool_on_second_node() : nullptr};
+}
+
+/// Counts the operation on a new cluster, after a warm-up that writes all keys that it reuses.
+cost_table measure(const std::string& protocol, const operation& what, mutant waste = mutant::none) {
+  const auto name = protocol + "/" + what.name;
+  INFO(name);
+  auto spec = local_spec(std::string{actor_machine_name}, 3);
+  spec.protocol = protocol;
+  auto cluster = cluster_for(spec, what, waste);
+  cluster.run_for(std::chrono::seconds{3});
+  run_round(cluster, batch_of_puts, 0);
+  if (const auto request = what.request("k"); what.is_followed)
+    cluster.subscribe({.id = {},
+                       .credits = stream_credit_bytes,
+                       .service = actor_service,
+                       .shards = request.shards,
+                       .key = request.key});
+  for (std::size_t round = 0; round < warm_up_rounds; ++round)
+    run_round(cluster, what, round);
+  cluster.run_for(deferred_work_time);
+  static_cast<void>(cluster.take_counts());
+  run_measured_rounds(cluster, what, waste);
   cost_table table{toolchain(), {}};
   const auto work = cluster.take_counts();
   for (std::size_t node = 0; node < work.size(); ++node)
@@ -149,12 +285,20 @@ cost_table measure(const std::string& protocol, const operation& what, mutant wa
   return table;
 }
 
-cost_table measure_all() {
-  cost_table table{toolchain(), {}};
+/// Returns each protocol and operation that the table has rows for.
+std::vector<std::pair<std::string, operation>> measurements() {
+  std::vector<std::pair<std::string, operation>> all;
   for (const auto* protocol : {"mencius", "paxos", "raft"})
     for (const auto& what : operations)
-      table.rows.merge(measure(protocol, what).rows);
-  table.rows.merge(measure("mencius", pool_call).rows);
+      all.emplace_back(protocol, what);
+  all.emplace_back("mencius", pool_call);
+  return all;
+}
+
+cost_table measure_all() {
+  cost_table table{toolchain(), {}};
+  for (const auto& [protocol, what] : measurements())
+    table.rows.merge(measure(protocol, what).rows);
   return table;
 }
 
@@ -182,6 +326,16 @@ TEST_CASE("each operation costs exactly what the table records") {
          "If one rose, remove the extra work, or record why it is needed:\n"
          "  QUORATE_WRITE_COSTS=1 QUORATE_COST_REASON='...' build/release/tests/cost_test\n"
          "Then commit the table with your change.");
+}
+
+// For profilers; docs/testing.md has the command.
+TEST_CASE("one operation alone" * doctest::skip()) {
+  for (const auto& [protocol, what] : measurements()) {
+    const auto name = protocol + "/" + what.name;
+    SUBCASE(name.c_str()) {
+      MESSAGE(format_table(measure(protocol, what)));
+    }
+  }
 }
 
 TEST_CASE("the counts do not depend on what the process has run before") {

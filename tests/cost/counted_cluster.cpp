@@ -127,6 +127,13 @@ void counted_cluster::start(member& node, const cluster_spec& spec, const machin
     const allocation_scope ignored{nullptr};
     replies_.insert(replies_.end(), replies.begin(), replies.end());
   });
+  setup.feeds = [this](const std::vector<feed_part>& parts) {
+    const allocation_scope ignored{nullptr};
+    for (const auto& part : parts) {
+      ENSURE(part.code == errc::ok, "the stream has ended: " + std::string{part.why.view()});
+      rows_.insert(rows_.end(), part.rows.begin(), part.rows.end());
+    }
+  };
   node.host = std::make_unique<node_host>(node.actors.system(), std::move(setup));
 }
 
@@ -158,6 +165,28 @@ std::vector<client_reply> counted_cluster::submit(std::vector<client_request> re
     run_for(std::chrono::milliseconds{1});
   while (replies_.size() < expected);
   return std::exchange(replies_, {});
+}
+
+void counted_cluster::subscribe(feed_subscribe request) {
+  ENSURE(stream_ == token{}, "a counted cluster has only one stream");
+  request.id = stream_ = token{++requests_};
+  members_.front()->host->subscribe(std::move(request));
+  run_until_idle();
+}
+
+std::vector<feed_row> counted_cluster::await_rows(std::chrono::milliseconds timeout) {
+  for (; rows_.empty() && timeout.count() > 0; --timeout)
+    run_for(std::chrono::milliseconds{1});
+  auto rows = std::exchange(rows_, {});
+  feed_credit credit{stream_};
+  for (const auto& row : rows)
+    credit.bytes += row.bytes.size();
+  {
+    const allocation_scope counted{&members_.front()->work.allocations};
+    members_.front()->host->give_credit(credit);
+  }
+  run_until_idle();
+  return rows;
 }
 
 std::vector<counts> counted_cluster::take_counts() {

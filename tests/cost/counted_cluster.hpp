@@ -6,6 +6,7 @@
 #include "actors/traffic.hpp"
 #include "runtime/instances/pool_definition.hpp"
 #include "runtime/machines/machines.hpp"
+#include "runtime/messages/feed_messages.hpp"
 #include "runtime/spec/cluster_spec.hpp"
 #include "tests/cost/counts.hpp"
 
@@ -27,6 +28,10 @@ public:
   void run_for(std::chrono::milliseconds time);
   /// Hands the requests to the first node together, and returns their replies after one step of time, or as many as they need.
   [[nodiscard]] std::vector<client_reply> submit(std::vector<client_request> requests);
+  /// Opens a stream at the first node, as a client port does.
+  void subscribe(feed_subscribe request);
+  /// Waits for the stream's next rows, returns them, and gives credit for them. Returns none after `timeout`.
+  [[nodiscard]] std::vector<feed_row> await_rows(std::chrono::milliseconds timeout);
   /// Returns each node's work since the last call.
   [[nodiscard]] std::vector<counts> take_counts();
   /// For mutants: sends the second node's replica a message from the first node, which it ignores.
@@ -41,6 +46,8 @@ private:
   shared_pools pools_;
   std::vector<std::unique_ptr<member>> members_;
   std::vector<client_reply> replies_;
+  token stream_{};
+  std::vector<feed_row> rows_;
   std::uint64_t requests_ = 0;
 };
 
