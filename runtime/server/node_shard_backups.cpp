@@ -13,7 +13,6 @@
 #include "runtime/replica/shard_division.hpp"
 #include "runtime/replicated/actor_features.hpp"
 #include "runtime/server/restored_effects.hpp"
-#include "runtime/shards/cut_state.hpp"
 #include "runtime/shards/map_identity.hpp"
 #include "runtime/shards/map_restore.hpp"
 #include "runtime/shards/shard_ancestry.hpp"
@@ -105,8 +104,7 @@ status judge_restore(const shard_view& view, const wire::SnapshotHead& head, std
   const auto row = existing != nullptr && head.shard() < existing->shards.size()
                        ? existing->shards[head.shard()]
                        : nullptr;
-  const auto source = row ? cuts::source_of(*view.map, row) : nullptr;
-  const auto serves = source && !source->lost() && !shard_judge{view}.health_of(*source).restorable;
+  const auto serves = row && !shard_judge{view}.health_of(*row).restorable;
   if (auto wrong = check_restorable(*view.map, settings, head.shard(), serves))
     return wrong;
   if (auto wrong = check_snapshot_belongs(head, existing, into))

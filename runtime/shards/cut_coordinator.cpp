@@ -4,6 +4,7 @@
 #include "actors/ensure.hpp"
 #include "actors/wording.hpp"
 #include "runtime/shards/map_identity.hpp"
+#include "runtime/shards/map_split.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -72,7 +73,8 @@ coordinator::coordinator(const shard_map& map, std::string_view keyspace, std::c
 void coordinator::add_keyspace(const shard_map& map, const keyspace_entry& keyspace) {
   const auto is_unused = keyspace.settings.dropping() || has_never_served(keyspace);
   for (const auto& shard : keyspace.shards) {
-    const auto row = shard->dropping() ? shard : source_of(map, shard);
+    const auto parent = serving_parent(*shard, map);
+    const auto row = parent && !shard->dropping() ? parent : shard;
     if (parts_.empty() || parts_.back().row != row)
       parts_.push_back({row});
     auto& group = parts_.back();

@@ -4,7 +4,6 @@
 #include "actors/bytes.hpp"
 #include "actors/ensure.hpp"
 #include "actors/hash.hpp"
-#include "runtime/shards/shard_ancestry.hpp"
 
 #include <algorithm>
 
@@ -16,13 +15,6 @@ std::uint64_t layout_of(const shard_map& map) {
     put_little(bytes, row->group(),
                static_cast<std::uint8_t>(row->dropping() || row->lost() || row->upload() != 0));
   return hash_bytes(1, bytes);
-}
-
-shard_row source_of(const shard_map& map, const shard_row& shard) {
-  const auto parent = map.unsealed_parent(*shard);
-  // A child's own report may reach the map before that of the seal.
-  const auto has_served = !shard->lost() && shard->stable_epoch() > first_epoch_of_child;
-  return parent && !parent->lost() && !has_served ? parent : shard;
 }
 
 void execute(State& state, const Command& command, log_index index) {

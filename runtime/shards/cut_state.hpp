@@ -20,9 +20,6 @@ inline constexpr std::uint32_t level = 6;
 /// A digest of the map's groups, and of whether they are being dropped or restored.
 [[nodiscard]] std::uint64_t layout_of(const shard_map& map);
 
-/// The group that has the shard's data as far as the map knows: its unsealed parent, or else the shard itself.
-[[nodiscard]] shard_row source_of(const shard_map& map, const shard_row& shard);
-
 /// Executes a command of the batch at `index`.
 /// Invariants: an ID is held at most once. It is SEALED only if it has been held without a break, and the first step that
 /// ends a hold decides that for good.

@@ -6,6 +6,7 @@
 #include "runtime/shards/map_claims.hpp"
 #include "runtime/shards/map_split.hpp"
 #include "runtime/shards/shard_ancestry.hpp"
+#include "runtime/shards/shard_room.hpp"
 
 #include <algorithm>
 
@@ -13,23 +14,14 @@ namespace quorate {
 
 namespace {
 
-/// Whether the row or its sibling has yet to take over. A parent that is kept only for lost children is no split in
-/// progress: they need a recovery.
-bool is_handover_pending(const shards::Shard& row, const shard_map& map) {
-  if (!is_taking_over(row, map))
-    return false;
-  const auto parent = map.find(group_id{row.parent()});
-  return std::ranges::any_of(remaining_children(map, *parent), [&](const shard_row& child) {
-    return !child->lost() && (!parent->ended() || child->stable_epoch() <= first_epoch_of_child);
-  });
-}
-
-/// A child's replicas begin two epochs in quick succession, and their reports lag behind. That is part of their start.
-void excuse_new_replicas(shard_health& health, const shards::Shard& row, const shard_map& map) {
-  if (row.parent() == 0 || !map.find(group_id{row.parent()}) || map.unsealed_parent(row))
+/// A child's replicas start in an epoch that ends at once. Those that have yet to report the next one are still starting.
+void excuse_new_replicas(shard_health& health, const shards::Shard& row, const shard_view& view) {
+  if (row.parent() == 0 || !view.map->find(group_id{row.parent()}) || serving_parent(row, *view.map))
     return;
   for (auto& one : health.replicas)
-    if (one.state == replica_state::catching_up)
+    if (const auto* report = find_report(view.reports, one.node, group_id{row.group()});
+        one.state == replica_state::catching_up && report != nullptr &&
+        report->epoch.value <= first_epoch_of_child)
       one.state = replica_state::starting;
 }
 
@@ -66,27 +58,6 @@ public:
     return out;
   }
 
-private:
-  [[nodiscard]] bool is_member(node_id id) const {
-    return std::ranges::find(row_.stable_members(), id.value) != row_.stable_members().end();
-  }
-  [[nodiscard]] bool is_silent(node_id id) const { return !nodes_.contains(id) || map_.is_unheard(id); }
-  [[nodiscard]] bool is_leaving(node_id id) const {
-    const auto node = nodes_.find(id);
-    return node == nodes_.end() || map_.is_draining(id) ||
-           (!node->second->zone().empty() && !node->second->holds_shards());
-  }
-
-  template <class Predicate>
-  [[nodiscard]] std::vector<std::string> targets(Predicate matches) const {
-    std::vector<std::string> names;
-    for (const auto& node : row_.target())
-      if (matches(node_id{node.id()}))
-        names.push_back(node.name());
-    return names;
-  }
-
-public:
   /// Empty if the shard is stable.
   [[nodiscard]] std::string obstacle() const {
     if (row_.lost())
@@ -108,6 +79,25 @@ public:
   }
 
 private:
+  [[nodiscard]] bool is_member(node_id id) const {
+    return std::ranges::find(row_.stable_members(), id.value) != row_.stable_members().end();
+  }
+  [[nodiscard]] bool is_silent(node_id id) const { return !nodes_.contains(id) || map_.is_unheard(id); }
+  [[nodiscard]] bool is_leaving(node_id id) const {
+    const auto node = nodes_.find(id);
+    return node == nodes_.end() || map_.is_draining(id) ||
+           (!node->second->zone().empty() && !node->second->holds_shards());
+  }
+
+  template <class Predicate>
+  [[nodiscard]] std::vector<std::string> targets(Predicate matches) const {
+    std::vector<std::string> names;
+    for (const auto& node : row_.target())
+      if (matches(node_id{node.id()}))
+        names.push_back(node.name());
+    return names;
+  }
+
   [[nodiscard]] std::string move_obstacle() const {
     if (const auto names = targets([&](node_id id) { return !is_member(id) && is_silent(id); });
         !names.empty())
@@ -220,7 +210,7 @@ keyspace_status status_of(const keyspace_entry& keyspace, const shard_view& view
   for (auto& shard : out.shards) {
     const auto& row = *keyspace.shards[shard.shard];
     auto health = judge.health_of(row);
-    excuse_new_replicas(health, row, *view.map);
+    excuse_new_replicas(health, row, view);
     // The map may not show yet that a node has returned, or that the shard has other members.
     if (health.available && !shard.available)
       shard.why = row_examiner{row, out.replicas, *view.map, judge.nodes()}.obstacle();

@@ -11,6 +11,7 @@
 #include "runtime/shards/map_restore.hpp"
 #include "runtime/shards/map_split.hpp"
 #include "runtime/shards/shard_ancestry.hpp"
+#include "runtime/shards/shard_health.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -142,7 +143,7 @@ void drop_keyspace(map_editor& editor, const shards::Command::Drop& command) {
 status move_shard(map_editor& editor, const shards::Command::Move& move) {
   const auto before = editor.map().find(group_id{move.group()});
   if (!before || before->lost() || before->dropping() || move.level() < before->level() ||
-      move.level() > editor.record().level() || is_pinned_by_split(editor.map(), *before))
+      move.level() > editor.record().level() || is_parent(*before) || is_taking_over(*before, editor.map()))
     return outdated_map();
   const auto resolved = editor.resolve(span_of(move.target()), *before);
   if (const auto* wrong = std::get_if<failure>(&resolved))

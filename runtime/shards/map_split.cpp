@@ -109,7 +109,7 @@ status apply_doubling(map_editor& editor, const shards::Command::Double& command
     return {};
   const auto is_ready = [&](const shard_row& row) {
     return is_stable(*row) && row->prepared() && !row->pruning() && !row->lost() && row->upload() == 0 &&
-           !is_pinned_by_split(map, *row);
+           !is_taking_over(*row, map);
   };
   if (found->settings.split_to() == 0 || !std::ranges::all_of(found->shards, is_ready) ||
       !has_room_for_children(editor, *found))
@@ -299,8 +299,17 @@ void fence_parent(map_editor& editor, shards::Shard parent) {
   mark_lost(editor, std::move(parent));
 }
 
-bool is_pinned_by_split(const shard_map& map, const shards::Shard& row) {
-  return is_parent(row) || is_taking_over(row, map);
+shard_row serving_parent(const shards::Shard& row, const shard_map& map) {
+  return row.lost() || row.stable_epoch() > first_epoch_of_child ? nullptr : map.unsealed_parent(row);
+}
+
+bool is_handover_pending(const shards::Shard& row, const shard_map& map) {
+  if (!is_taking_over(row, map))
+    return false;
+  const auto parent = map.find(group_id{row.parent()});
+  return std::ranges::any_of(remaining_children(map, *parent), [&](const shard_row& child) {
+    return !child->lost() && (!parent->ended() || child->stable_epoch() <= first_epoch_of_child);
+  });
 }
 
 }  // namespace quorate

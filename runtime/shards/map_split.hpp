@@ -48,7 +48,11 @@ void mark_lost(map_editor& editor, shards::Shard row);
 /// become lost. Its row stays, so that the other child can still be recovered from its replicas.
 void fence_parent(map_editor& editor, shards::Shard parent);
 
-/// Whether the row is a parent, or a child that its parent still has to hand over to.
-[[nodiscard]] bool is_pinned_by_split(const shard_map& map, const shards::Shard& row);
+/// The unsealed parent that serves the row's keys in its place. Null if there is none, or if the row is lost or has run itself.
+[[nodiscard]] shard_row serving_parent(const shards::Shard& row, const shard_map& map);
+
+/// Whether the row or its sibling has yet to take over. A parent that is kept only for lost children is no split in
+/// progress: they need a recovery.
+[[nodiscard]] bool is_handover_pending(const shards::Shard& row, const shard_map& map);
 
 }  // namespace quorate

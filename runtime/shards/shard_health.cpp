@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/shards/shard_health.hpp"
 
-#include "runtime/shards/shard_ancestry.hpp"
+#include "runtime/shards/map_split.hpp"
 #include "runtime/shards/shard_room.hpp"
 
 #include <algorithm>
@@ -131,8 +131,8 @@ replica_state shard_judge::state_of(node_id node, bool member, const shards::Sha
 }
 
 shard_health shard_judge::health_of(const shards::Shard& row) const {
-  const auto parent = view_.map->unsealed_parent(row);
-  if (!parent || row.lost() || row.upload() != 0 || row.stable_epoch() > first_epoch_of_child)
+  const auto parent = serving_parent(row, *view_.map);
+  if (!parent)
     return own_health_of(row);
   auto health = own_health_of(*parent);
   halve_load(health.load);

@@ -2,6 +2,7 @@
 // How the shard map splits a keyspace, and what drops, restores and claims do to a split.
 #include "runtime/shards/keyspace_status.hpp"
 #include "runtime/shards/map_claims.hpp"
+#include "runtime/shards/map_split.hpp"
 #include "tests/runtime/shards/split_fixture.hpp"
 
 namespace quorate::testing::map_split_test {
@@ -214,6 +215,20 @@ TEST_CASE("a parent is set aside when both children are restored") {
   m.restore(2);
   CHECK(m.map->was_removed(group_id{m.original[1]->group()}));
   CHECK(m.loaded().was_replaced(group_id{m.original[1]->group()}));
+}
+
+TEST_CASE("a parent serves in place of its children until they have run, or are lost") {
+  two_shards m;
+  CHECK(serving_parent(*m.shard(0), *m.map) == nullptr);
+  m.double_towards(4);
+  CHECK(serving_parent(*m.shard(3), *m.map) == m.parent(1));
+  m.must(finishing(*m.shard(3)));
+  CHECK(serving_parent(*m.shard(2), *m.map) == nullptr);
+  CHECK(serving_parent(*m.shard(3), *m.map) == nullptr);
+  CHECK(is_handover_pending(*m.shard(3), *m.map));
+  CHECK(serving_parent(*m.shard(0), *m.map) == m.parent(0));
+  recover_from(m, backup_of(m));
+  CHECK(serving_parent(*m.shard(0), *m.map) == nullptr);
 }
 
 TEST_CASE("lost children need a recovery, and are no split in progress") {
