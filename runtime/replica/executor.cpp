@@ -97,10 +97,7 @@ void enable_common_features(const state_machine& machine, const wire::Epoch& rec
 
 std::string encode(const applied_point& point) {
   std::string out;
-  put_little(out, point.next.value);
-  put_little(out, point.epoch.value);
-  put_little(out, point.at.value);
-  put_little(out, point.state_hash);
+  put_little(out, point.next.value, point.epoch.value, point.at.value, point.state_hash);
   return out;
 }
 

@@ -201,7 +201,7 @@ void replica::tick(out& o) {
   } else if (peers_.stuck(next(), batches_arrive(), o.now()) && backlog_.empty()) {
     ask_for_sync(o);
   }
-  if (!(shard_ && shard_->assigned().row->pruning()) && hashes_.due_at_rest(next(), o.now()))
+  if (hashes_.due_at_rest(next(), o.now()))
     hash_own_state(o);
   serve_desk(o);
   serve_hold(o);

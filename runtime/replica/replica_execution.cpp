@@ -145,8 +145,7 @@ void replica::take_in(const placed_batch& entry, std::vector<outcome> results, t
   cuts_.update_views(group(), o);
   tell_rules();
   divergence_.applied(next(), state_.point().state_hash);
-  // A new child would read twice its data, while its siblings wait for the same threads to be cloned.
-  if (!(shard_ && shard_->assigned().row->pruning()) && hashes_.due(next(), o.now()))
+  if (hashes_.due(next(), o.now()))
     hash_own_state(o);
   auto told = intake_.waiting().take(std::move(results));
   if (const auto own = told.edges.find(setup_.self); own != told.edges.end()) {

@@ -54,10 +54,10 @@ void replica::check_currency(out& o) {
 }
 
 void replica::hash_own_state(out& o) {
-  if (quarantine_.restoring()) {
-    hashes_.replaced();  // a placeholder's hash would look like a divergence
-    return;
-  }
+  // A placeholder's hash would look like a divergence. A new child would read twice its data, while its siblings wait for
+  // the same threads to be cloned.
+  if (quarantine_.restoring() || (shard_ && shard_->assigned().row->pruning()))
+    return hashes_.replaced();
   o.send_now(setup_.self, hash_state{hashes_.id(), state_.view(), next()});
 }
 
