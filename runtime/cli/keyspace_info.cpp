@@ -73,7 +73,7 @@ std::string shard_info::state() const {
   if (std::ranges::any_of(replicas, is_impaired))
     return "degraded";
   if (is_splitting())
-    return why.starts_with("splitting: it erases") ? "pruning" : "splitting";
+    return taking_over ? "splitting" : "pruning";
   return why.empty() ? "stable" : "pending";
 }
 
@@ -152,7 +152,9 @@ keyspace_info parse_keyspace(const nlohmann::json& keyspace) {
                           .bytes = figure_in(shard, "bytes"),
                           .keys = figure_in(shard, "keys"),
                           .writes_per_second = figure_in(shard, "writes_per_second"),
-                          .busy_percent = shard.value("busy_percent", 0U)});
+                          .busy_percent = shard.value("busy_percent", 0U),
+                          .taking_over = shard.value("taking_over", false),
+                          .pruning = shard.value("pruning", false)});
   return out;
 }
 

@@ -28,17 +28,19 @@ struct shard_info {
   std::optional<std::uint64_t> keys = std::nullopt;
   std::optional<std::uint64_t> writes_per_second = std::nullopt;
   std::uint64_t busy_percent = 0;
+  bool taking_over = false;  ///< from the shard that was split
+  bool pruning = false;      ///< it still stores keys of its sibling
 
   /// Whether a member is starting or catching up.
   [[nodiscard]] bool is_settling() const;
   /// `why`, or else the members that neither serve nor are starting.
   [[nodiscard]] std::string detail() const;
-  /// Whether it is new from a split, and has yet to take over or to prune.
-  [[nodiscard]] bool is_splitting() const { return why.starts_with("splitting:"); }
+  /// Whether it is new from a split, and has yet to take over, or prunes without moving.
+  [[nodiscard]] bool is_splitting() const { return taking_over || (pruning && !is_moving()); }
   /// Whether a replica is being added or removed.
   [[nodiscard]] bool is_moving() const;
-  /// "stable", "moving", "degraded" (a member does not serve), "splitting", "pending" (any other unfinished change) or
-  /// "unavailable".
+  /// "stable", "moving", "degraded" (a member does not serve), "splitting", "pruning", "pending" (any other unfinished
+  /// change) or "unavailable".
   [[nodiscard]] std::string state() const;
   /// "shard 3 (n1,n2 -> n1,n4): copying to n4".
   [[nodiscard]] std::string description() const;

@@ -31,16 +31,13 @@ split_advice split_advice_for(const keyspace_info& keyspace, const std::vector<k
                               std::size_t nodes) {
   split_facts facts{keyspace.replicas, nodes};
   facts.cores = keyspace.node_cores;
-  for (const auto& shard : keyspace.shards) {
-    facts.bytes.push_back(shard.is_splitting() ? 0 : shard.bytes.value_or(0));
-    facts.busy_percent.push_back(shard.is_splitting() ? 0 : shard.busy_percent);
-  }
-  std::map<std::string, std::uint64_t> others;
+  for (const auto& shard : keyspace.shards)
+    facts.add_shard(shard.bytes.value_or(0), shard.busy_percent, shard.pruning);
   for (const auto& other : all)
     for (const auto& shard : other.shards)
       for (const auto& node : shard.target)
         if (other.name != keyspace.name)
-          facts.other_replicas = std::max(facts.other_replicas, ++others[node]);
+          facts.add_other(node);
   return advise_split(std::move(facts));
 }
 

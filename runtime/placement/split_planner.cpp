@@ -57,16 +57,13 @@ split_facts split_facts_of(const keyspace_entry& keyspace, const shard_view& vie
   facts.cores = fewest_cores(view);
   const shard_judge judge{view};
   for (const auto& row : keyspace.shards) {
-    // A child's figures include the other half until that is erased.
-    const auto load = row->pruning() ? shard_load{} : judge.health_of(*row).load.value_or(shard_load{});
-    facts.bytes.push_back(load.bytes);
-    facts.busy_percent.push_back(load.busy_percent);
+    const auto load = judge.health_of(*row).load.value_or(shard_load{});
+    facts.add_shard(load.bytes, load.busy_percent, row->pruning());
   }
-  std::map<std::uint32_t, std::uint64_t> others;
   for (const auto& row : view.map->rows())
     if (row->keyspace() != keyspace.settings.name())
       for (const auto& node : row->target())
-        facts.other_replicas = std::max(facts.other_replicas, ++others[node.id()]);
+        facts.add_other(node.name());
   return facts;
 }
 

@@ -3,7 +3,9 @@
 // Internal header: it may change in any release.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -21,6 +23,14 @@ struct split_facts {
   std::uint64_t other_replicas = 0;              ///< of other keyspaces, on the node that has most of them
   std::vector<std::uint64_t> busy_percent = {};  ///< like `bytes`, or empty
   std::uint32_t cores = 0;                       ///< of the smallest node; 0 if that is unknown
+  std::map<std::string, std::uint64_t> others = {};  ///< replicas of other keyspaces, by node
+
+  /// The figures of a shard that is pruning include its sibling's half, so they count as unknown.
+  void add_shard(std::uint64_t size, std::uint64_t busy, bool is_pruning) {
+    bytes.push_back(is_pruning ? 0 : size);
+    busy_percent.push_back(is_pruning ? 0 : busy);
+  }
+  void add_other(const std::string& node) { other_replicas = std::max(other_replicas, ++others[node]); }
 };
 
 struct split_advice {

@@ -4,6 +4,7 @@ import json
 import sys
 import unittest
 
+import cli_support
 from cluster import ROOT, TIMEOUT_SECONDS, Cluster, wait_until
 
 sys.path.insert(0, str(ROOT / "samples/python"))
@@ -38,7 +39,9 @@ class SplitCommand(unittest.TestCase):
         for key in "abcdef":
             self.node.ok("PUT", f"/keyspaces/users/kv/{key}{WAIT}", key)
         split = self.cluster.cli("--timeout=30s", "keyspace", "split", "--wait", "users")
-        self.assertRegex(split.stdout, rb"users\t2\t.*\t(stable|[12] pruning)\n")
+        # The split waits for a majority, so the third replica may still be catching up.
+        self.assertRegex(split.stdout,
+                         rb"users\t2\t.*\t(stable|[12] (degraded|pruning)|1 degraded, 1 pruning)\n")
         repeated = self.cli("keyspace", "split", "users", "--shards=2", "--wait", "1m")
         self.assertEqual(len(repeated["shards"]), 2)
         for count in 4, "4", 4.0:
@@ -75,7 +78,32 @@ class SplitCommand(unittest.TestCase):
         self.assertEqual((len(unchanged["shards"]), "split" in unchanged), (3, False))
 
 
+class ShardStates(unittest.TestCase):
+    def test_the_state_of_a_new_shard_follows_from_its_fields_and_not_from_its_text(self):
+        cases = [({"why": "any text", "taking_over": True, "pruning": True}, "splitting"),
+                 ({"why": "any text", "pruning": True}, "pruning"),
+                 ({"why": "any text", "pruning": True, "target": ["n2"]}, "moving"),
+                 ({"why": "splitting: it erases"}, "pending")]
+        shards = [{"shard": number, "members": ["n1"], "target": ["n1"], **fields}
+                  for number, (fields, _) in enumerate(cases)]
+        keyspace = {"name": "users", "machine": "key_value", "protocol": "raft", "replicas": 1,
+                    "shards": shards}
+        with cli_support.scripted_server(cli_support.response(200, keyspace)) as (address, _):
+            shown = cli_support.quorate(f"--endpoints={address}", "--timeout=60s",
+                                        "keyspace", "show", "users")
+        self.assertEqual([line.split("\t")[1] for line in shown.stdout.decode().splitlines()],
+                         [state for _, state in cases], shown.stderr)
+
+
 class AfterASplit(unittest.TestCase):
+    def test_new_shards_without_a_late_replica_are_not_degraded(self):
+        cluster = self.enterContext(Cluster(size=1))
+        [node] = cluster.start()
+        node.ok("PUT", "/keyspaces/users" + WAIT, {"shards": 1, "replicas": 1})
+        node.wait_until_stable("users")
+        split = cluster.cli("--timeout=30s", "keyspace", "split", "--wait", "users")
+        self.assertRegex(split.stdout, rb"users\t2\t.*\t(stable|[12] pruning)\n")
+
     def test_a_user_without_rights_and_a_removal_learn_their_obstacle(self):
         cluster = self.enterContext(Cluster(size=1))
         [first] = cluster.start()

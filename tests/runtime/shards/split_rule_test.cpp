@@ -43,6 +43,17 @@ TEST_CASE("the size of the median shard decides a split, not that of the largest
   CHECK(wanted({9'000 * gib}) == 128);
 }
 
+TEST_CASE("the facts omit the figures of pruning shards, and count other replicas on the fullest node") {
+  split_facts facts;
+  facts.add_shard(9 * gib, 90, true);
+  facts.add_shard(gib, 10, false);
+  CHECK(facts.bytes == figures{0, gib});
+  CHECK(facts.busy_percent == figures{0, 10});
+  for (const auto* node : {"n1", "n2", "n2", "n3"})
+    facts.add_other(node);
+  CHECK(facts.other_replicas == 2);
+}
+
 TEST_CASE("busy shards split only on nodes with spare cores, and a single hot one does not") {
   const auto wanted = [](figures busy_percent, std::uint32_t cores, std::uint64_t other_replicas = 0) {
     return advise_split({3, 3, figures(3), other_replicas, std::move(busy_percent), cores}).shards;

@@ -12,6 +12,7 @@
 #include "runtime/observe/shard_pages.hpp"
 #include "runtime/observe/split_json.hpp"
 #include "runtime/shards/keyspace_status.hpp"
+#include "runtime/shards/map_split.hpp"
 #include "runtime/shards/shard_room.hpp"
 #include "runtime/shards/shard_scope.hpp"
 
@@ -118,6 +119,8 @@ nlohmann::ordered_json keyspace_json(const keyspace_entry& entry, const shard_vi
       list.back()["parent"] = row.parent();
     if (one.health.load && one.health.load->busy_percent != 0)
       list.back()["busy_percent"] = one.health.load->busy_percent;
+    if (is_handover_pending(row, *view.map))
+      list.back()["taking_over"] = true;
     if (row.pruning())
       list.back()["pruning"] = true;
   }
