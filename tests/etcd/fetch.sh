@@ -17,6 +17,9 @@
 #   patroni         Patroni from Debian unstable, with PostgreSQL and libraries from this system's release
 #   python-etcd3    the library and its tests, from this system's release
 #   npm-etcd3       the library, from npm
+#   nats            the NATS server, from Debian unstable
+#   zookeeper       its jars from this system's release, and a Java runtime unless PATH has one
+#   restate         the server and its SDK for Node.js, from npm
 #
 # The cache is QUORATE_CACHE (default: ~/.cache/quorate). Delete a directory there to fetch it again.
 
@@ -184,6 +187,34 @@ fetch_npm_etcd3() {
   quietly npm install --prefix "$staging" --ignore-scripts --no-audit --no-fund etcd3@1.1.2
 }
 
+fetch_nats() {
+  use_suite sid
+  unpack "$scratch/root" nats-server
+  find "$scratch/root" -type f -name nats-server -perm -u+x -exec mv {} "$staging" \;
+  quietly "$staging/nats-server" --version
+}
+
+fetch_zookeeper() {
+  local link
+  use_suite "$(this_release)"
+  unpack "$staging" lib{zookeeper,commons-cli,commons-io,dropwizard-metrics,slf4j,snappy}-java
+  command -v java >/dev/null && return 0
+  unpack_missing "$staging" default-jre-headless
+  # The runtime's configuration files are absolute links into /etc.
+  while read -r link; do
+    ln -sfn "$target$(readlink "$link")" "$link"
+  done < <(find "$staging/usr/lib/jvm" -lname '/etc/java-*')
+}
+
+# The package restate-server only adds a launcher and an install-time tracker to the one that holds the program.
+fetch_restate() {
+  command -v npm >/dev/null || die "Restate comes from npm, which is not installed. Install Node.js and npm."
+  quietly npm install --prefix "$staging" --ignore-scripts --no-audit --no-fund \
+    "@restatedev/restate-server-linux-$(node --print process.arch)@1.8.1" @restatedev/restate-sdk@1.17.2
+  find "$staging/node_modules" -type f -name restate-server -exec mv {} "$staging" \;
+  quietly "$staging/restate-server" --version
+}
+
 name=${1:-}
 case $name in
   etcd) own=${QUORATE_ETCD_BIN:-} ;;
@@ -193,6 +224,7 @@ case $name in
   helm) own=${QUORATE_HELM_BIN:-} ;;
   kubelet) own=${QUORATE_KUBELET_BIN:-} ;;
   containerd | etcd-tools | prometheus | storage-tests | patroni | python-etcd3 | npm-etcd3) own= ;;
+  nats | zookeeper | restate) own= ;;
   --help | -h) exec sed -n '3,/^$/s/^# \?//p' "$0" ;;
   *) die "Unknown name '$name' (see --help)." ;;
 esac
