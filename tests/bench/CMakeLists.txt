@@ -52,12 +52,22 @@ endforeach()
 add_library(manual_clock MODULE cost/manual_clock.cpp)
 add_dependencies(benchmarks manual_clock)
 
-foreach(what IN ITEMS etcd growth admission scale wan backup cost pools)
+add_executable(peers_load peers/peers_load.cpp peers/ledger.cpp peers/socket_set.cpp peers/etcd_client.cpp
+  peers/http_client.cpp peers/nats_client.cpp peers/zookeeper_client.cpp)
+set_target_properties(peers_load PROPERTIES UNITY_BUILD ${QUORATE_UNITY} UNITY_BUILD_BATCH_SIZE 0)
+target_link_libraries(peers_load PRIVATE bench_parts)
+add_executable(bank_node peers/bank_node.cpp)
+target_link_libraries(bank_node PRIVATE quorate::fast_node quorate::quorate)
+add_dependencies(benchmarks peers_load bank_node)
+
+foreach(what IN ITEMS etcd growth admission scale wan backup cost pools peers)
   add_test(NAME bench_${what}_smoke
     COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/run.sh" ${what} --smoke
             --built "${PROJECT_BINARY_DIR}" --output "${PROJECT_BINARY_DIR}/bench-smoke")
   set_tests_properties(bench_${what}_smoke PROPERTIES TIMEOUT 300)
 endforeach()
+# Its first run also downloads the peers.
+set_tests_properties(bench_peers_smoke PROPERTIES TIMEOUT 900)
 
 # Two pairs of these very programs; the arithmetic is tested by itself.
 add_test(NAME bench_versus_smoke

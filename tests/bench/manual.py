@@ -24,6 +24,7 @@ class Table:
 # The arguments of run.sh, and what to copy from the output. With --update-docs a benchmark does that itself.
 RUNS = {
     "etcd": ("etcd -- --update-docs", []),
+    "peers": ("peers -- --update-docs", []),
     "wan": ("wan -- --update-docs --seconds=10", []),
     "typed": ("typed -- --update-docs", []),
     "pools": ("pools -- --update-docs", []),

@@ -7,12 +7,14 @@ cd "$(dirname "$0")/../.."
 
 usage() {
   cat <<'END'
-Usage: tests/bench/run.sh docs|etcd|wan|compare|failover|slow-member|client|kv|sync|sync-costs|length|steady|typed|pools|growth|admission|scale|backup|cost|micro [--smoke] [--output DIR] [--built DIR] [-- OPTION...]
+Usage: tests/bench/run.sh docs|etcd|peers|wan|compare|failover|slow-member|client|kv|sync|sync-costs|length|steady|typed|pools|growth|admission|scale|backup|cost|micro [--smoke] [--output DIR] [--built DIR] [-- OPTION...]
        tests/bench/run.sh versus REV [--pairs N] [--seconds S] [--systems LIST] [--smoke] [--output DIR] [--built DIR]
 
   docs       run the benchmarks of docs/benchmarks.md and rewrite its tables; -- --only=PARTS selects some
   etcd       Quorate and etcd through the same gRPC client: puts, YCSB, TLS, scans, faults and large stores; fails if a
              goal is missed. -- --only=PARTS selects parts, and -- --update-docs rewrites the tables of the manual
+  peers      Quorate beside ZooKeeper, NATS JetStream and Restate, and beside its optimized build and last release; fails
+             if a goal is missed or a write is lost. Select parts with -- --only=puts,actors,workflows,builds,release
   wan        each site's latency across regions, beside its limit and etcd, and the slowest request at a kill and a
              freeze; fails if a goal is missed. -- --topology=20,70,90 sets the round trips
   compare    durable writes over HTTP: each protocol, compared with the hardware baseline
@@ -54,7 +56,7 @@ Usage: tests/bench/run.sh docs|etcd|wan|compare|failover|slow-member|client|kv|s
   -- OPTION...    pass options to the benchmark program (listed at the top of its source file)
 
 etcd is taken from QUORATE_ETCD. Otherwise Debian's etcd 3.5 is unpacked into the cache directory (QUORATE_CACHE)
-without being installed. If that fails and PATH has none either, etcd is skipped.
+without being installed. If that fails and PATH has none either, etcd is skipped. The peers are fetched likewise.
 Benchmarks use loopback or private network namespaces, and remove their temporary directories.
 END
 }
@@ -71,7 +73,7 @@ seconds=
 systems=
 while (($#)); do
   case "$1" in
-    docs | etcd | wan | compare | failover | slow-member | client | kv | sync | sync-costs | length | steady | typed | pools | growth | admission | scale | backup | cost | micro) [[ -z $what ]] || refuse "one measurement at a time"; what=$1 ;;
+    docs | etcd | peers | wan | compare | failover | slow-member | client | kv | sync | sync-costs | length | steady | typed | pools | growth | admission | scale | backup | cost | micro) [[ -z $what ]] || refuse "one measurement at a time"; what=$1 ;;
     versus)
       [[ -z $what ]] || refuse "one measurement at a time"
       what=$1 rev=${2:-}
@@ -173,6 +175,7 @@ case "$what" in
   docs) programs=(quorate_command actor_node benchmarks) ;;
   micro) programs=(micro_shell micro_journal micro_batch micro_state_hash) ;;
   etcd) programs=(quorate_command etcd_load http_load); find_etcd ;;
+  peers) programs=(peers_load bank_node) ;;
   wan) programs=(quorate_command); find_etcd ;;
   failover | slow-member)
     programs=(http_load slow_sync slow_reads)
@@ -210,6 +213,8 @@ elif [[ $what == docs ]]; then
   tests/bench/manual.py --built="$built" --output="$output" "$@"
 elif [[ $what == etcd ]]; then
   QUORATE_BUILD=$built tests/bench/etcd.py $smoke --output="$output" "$@" | tee "$output/etcd.md"
+elif [[ $what == peers ]]; then
+  QUORATE_BUILD=$built tests/bench/peers/run.py $smoke --output="$output" "$@" | tee "$output/peers.md"
 elif [[ $what == wan ]]; then
   QUORATE_BUILD=$built tests/bench/wan.py $smoke --output="$output" "$@" | tee "$output/wan.md"
 elif [[ $what == backup ]]; then
