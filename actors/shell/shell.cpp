@@ -61,8 +61,9 @@ shell_core::shell_core(caf::scheduled_actor* self, std::unique_ptr<any_role> rol
       prng_(mix(*environment_, identity)), clock_(clock_of(*environment_, identity.at)) {
   role_->out().set_prng(prng_);
   ignore_unexpected_messages(self_);
-  end_with_exceptions(
-      self_, [env = environment_](const std::string& message) { env->fatal(message); }, place_);
+  // The handler lives as long as any handle to the actor, and `links` keeps those of held messages. If it owned the
+  // environment, that cycle would keep a stopped node's stores open.
+  end_with_exceptions(self_, environment_->fatal, place_);
 }
 
 void shell_core::start() {

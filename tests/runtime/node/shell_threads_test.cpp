@@ -178,4 +178,17 @@ TEST_CASE("an alarm clock that was stopped rings no more") {
   CHECK(s.journal->seen == std::vector<std::string>{"1", "1000"});
 }
 
+TEST_CASE("a role that has ended releases the node's stores, although a held message still refers to it") {
+  saving_shell s;
+  auto& environment = s.shell.environment;
+  const role_address not_started{group_id{0}, epoch_id{1}, role_kind::acceptor};
+  environment->links->own().hold(not_started, s.shell.role, caf::make_message(start_role{}), 0, time_point{});
+  const auto role = caf::actor_cast<caf::actor>(s.shell.role);
+  caf::anon_send_exit(role, caf::exit_reason::user_shutdown);
+  caf::scoped_actor {
+    role->home_system()
+    } -> wait_for(role);
+  CHECK(environment.use_count() == 1);
+}
+
 }  // namespace shell_threads_test
