@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/effects/courier.hpp"
 
+#include "actors/ensure.hpp"
 #include "runtime/shards/shard_scope.hpp"
 #include "runtime/state/store_keys.hpp"
 
@@ -15,7 +16,7 @@ constexpr std::int64_t deliver_letters_min = 16;
 constexpr std::size_t deliver_letters_max = 1'024;
 constexpr std::size_t deliver_bytes_max = std::size_t{256} << 10;  // the last letter may exceed it
 constexpr std::size_t ack_numbers_max = 8'192;
-// Each Ack costs a batch, so those of a steady stream of letters are gathered for this long.
+// Each Ack costs a batch, so one follows the last by at least this time. No letter waits for an Ack.
 constexpr duration ack_pause = std::chrono::milliseconds{100};
 constexpr duration deliver_pause_min = std::chrono::milliseconds{20};
 constexpr duration deliver_pause_max = std::chrono::seconds{2};
@@ -52,20 +53,27 @@ effect_wire::Letter courier::letter_in(std::string_view row) const {
 
 void courier::read_outbox(const store_view& rows, const effect_wire::Head& head) {
   read_from_ = std::max(read_from_, head.outbox_first());
-  if (read_from_ >= head.outbox_next())
-    return;
   std::size_t count = 0;
-  rows.scan(effect_rows::key(effect_rows::outbox, read_from_), store_keys::end_of(effect_rows::outbox),
-            [&](std::string_view, std::string_view row) {
-              const auto letter = letter_in(row);
-              const auto& keyspace = letter.to().keyspace();
-              lanes_[{keyspace, shard_of(qualified_key(letter.to()), shards_of(keyspace))}].numbers.push_back(
-                  letter.number());
-              read_from_ = letter.number() + 1;
-              return ++count < letters_read_max;
-            });
-  if (count < letters_read_max)
-    read_from_ = head.outbox_next();
+  const auto take = [&](std::string_view, std::string_view row) {
+    const auto letter = letter_in(row);
+    ENSURE(letter.number() >= read_from_, "a letter is stored under the number of a later one");
+    const auto& keyspace = letter.to().keyspace();
+    lanes_[{keyspace, shard_of(qualified_key(letter.to()), shards_of(keyspace))}].numbers.push_back(
+        letter.number());
+    read_from_ = letter.number() + 1;
+    return ++count < letters_read_max;
+  };
+  // New letters have consecutive numbers. A scan would first make the store write out the rows that it gathers.
+  while (read_from_ < head.outbox_next() && count < letters_read_max) {
+    const auto key = effect_rows::key(effect_rows::outbox, read_from_);
+    if (const auto row = rows.get(key)) {
+      take(key, *row);
+      continue;
+    }
+    rows.scan(key, store_keys::end_of(effect_rows::outbox), take);
+    if (count < letters_read_max)
+      read_from_ = head.outbox_next();
+  }
 }
 
 void courier::send_next(const store_view& rows, const target& to, lane& waiting, const sender& send,
@@ -98,6 +106,8 @@ time_point courier::deliver(const store_view& rows, const effect_wire::Head& hea
                             time_point now) {
   read_outbox(rows, head);
   auto again_at = read_from_ < head.outbox_next() ? now : time_point::max();
+  if (!executed_.empty() && now < acknowledged_at_ + ack_pause)
+    again_at = std::min(again_at, acknowledged_at_ + ack_pause);
   for (auto one = lanes_.begin(); one != lanes_.end();) {
     auto& [to, waiting] = *one;
     if (waiting.send_at <= now)
@@ -146,9 +156,7 @@ std::vector<std::uint64_t> courier::take_acknowledgements(const store_view& rows
     acknowledging_.pop_back();
   if (!acknowledging_.empty() && now < acknowledge_again_at_)
     return {};
-  const auto is_delivering =
-      std::ranges::any_of(lanes_, [](const auto& one) { return one.second.request != token{}; });
-  if (acknowledging_.empty() && (executed_.empty() || (is_delivering && now < acknowledged_at_ + ack_pause)))
+  if (acknowledging_.empty() && (executed_.empty() || now < acknowledged_at_ + ack_pause))
     return {};
   const auto end =
       executed_.begin() +

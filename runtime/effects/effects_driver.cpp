@@ -35,6 +35,8 @@ effects_driver::setup effects_driver::setup_for(node_id self, const shards::Shar
 
 bool effects_driver::stamp(std::vector<command>& fresh, std::vector<command>& unstamped,
                            const state_machine& machine, std::span<const member> members) {
+  if (fresh.empty() && unstamped.empty())
+    return false;
   const auto& extensions = machine_extensions::of(machine);
   const auto needs_time = [&](const command& c) {
     return (c.kind == command_kind::machine || c.kind == command_kind::node) &&

@@ -185,6 +185,64 @@ TEST_CASE("a restored source repeats no old message and loses no new one, and cl
   CHECK(target.rows.get("taken") == "abc");
 }
 
+/// A group with a courier, and the target of its letters.
+struct carried_letters {
+  /// Delivers the waiting letters, and takes the receipt. Returns when the courier wants to run again.
+  time_point deliver(time_point now) {
+    std::optional<machine_answer> answer;
+    const auto send = [&](const std::string&, std::uint32_t, const effect_wire::Request& request) {
+      answer = target.apply(encode_effects_request(request), command_kind::node, target.rows);
+      return token{1};
+    };
+    static_cast<void>(carrier.deliver(source.rows, read_effects_head(source.rows), send, now));
+    if (answer)
+      carrier.on({token{1}, answer->code, payload{std::move(answer->body)}}, now);
+    return carrier.deliver(source.rows, read_effects_head(source.rows), send, now);
+  }
+  void erase(std::span<const std::uint64_t> numbers) {
+    effect_tables tables{source.rows};
+    static_cast<void>(tables.acknowledge(numbers));
+    tables.save();
+  }
+  /// Returns the number of letters in the Ack that is due.
+  std::size_t acknowledge(time_point now) {
+    const auto numbers = carrier.take_acknowledgements(source.rows, 2s, now);
+    erase(numbers);
+    return numbers.size();
+  }
+
+  relay_group source{""};
+  relay_group target{"far"};
+  courier carrier;
+};
+
+TEST_CASE("letters that follow each other are delivered at once and acknowledged together") {
+  carried_letters letters;
+  letters.source.send("a", letters.source.rows);
+  letters.deliver(1s);
+  CHECK(letters.acknowledge(1s) == 1);
+  for (const time_point now : {1'010ms, 1'020ms, 1'099ms}) {
+    letters.source.send("b", letters.source.rows);
+    CHECK(letters.deliver(now) == 1'100ms);
+    CHECK(letters.acknowledge(now) == 0);
+  }
+  CHECK(letters.target.rows.get("taken") == "abbb");
+  CHECK(letters.acknowledge(1'100ms) == 3);
+  CHECK(letters.deliver(1'100ms) == time_point::max());
+}
+
+TEST_CASE("a new courier finds the letters behind those that were acknowledged") {
+  carried_letters letters;
+  for (const auto* text : {"a", "b", "c", "d", "e"})
+    letters.source.send(text, letters.source.rows);
+  const auto first = read_effects_head(letters.source.rows).outbox_first();
+  letters.erase(std::array{first + 1, first + 2, first + 4});
+  letters.deliver(1s);
+  letters.source.send("f", letters.source.rows);
+  letters.deliver(1s);
+  CHECK(letters.target.rows.get("taken") == "adf");
+}
+
 TEST_CASE("a Tick ends early if its handlers write much, and does not run the timers that it sets") {
   relay_group spreading{""};
   spreading.call("spread");
