@@ -67,7 +67,7 @@ public:
   }
 
   [[nodiscard]] replay_result run() && {
-    // See `leave`.
+    // See `interrupt`.
     if (setjmp(way_out_) == 0)
       call_function();
     if (next_ < recorded_.size() && result_.how != ending::waits && result_.how != ending::stopped &&
@@ -93,7 +93,7 @@ public:
     if (step.ended_ms() != 0)
       return outcomes_of(step);
     produce_effects(wanted, step);
-    leave(ending::waits);
+    wait();
   }
 
   [[noreturn]] void restart(const std::string& type, std::string input) override {
@@ -177,6 +177,16 @@ private:
 
   [[noreturn]] void leave(ending how, std::string text = {}) {
     end(how, std::move(text));
+    interrupt();
+  }
+
+  /// Like `leave`, but without a string to destroy: each destructor on the way restarts the unwinder.
+  [[noreturn, gnu::always_inline]] void wait() {
+    end(ending::waits);
+    interrupt();
+  }
+
+  [[noreturn, gnu::always_inline]] void interrupt() {
     if (++interrupts_ <= caught_interrupts_max)
       throw flow_interrupt{};
     // A loop around `catch (...)` would block every replica for ever. The jump leaks the function's variables instead.
@@ -239,7 +249,7 @@ private:
       if (step.kind() == Step::CALL && item < shown_keys_max)
         step.add_keys(shortened(result_.effects.back().message.key.value_or("")));
     }
-    leave(ending::waits);
+    wait();
   }
 
   void check(const step_request& wanted) {
