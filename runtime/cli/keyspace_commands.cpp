@@ -318,7 +318,7 @@ void add_keyspace_commands(command& root) {
                 text_value("--shards", "The present number times 2, 4, 8 or more (default: twice as many)"),
                 wait("Wait this long, or without a value 10m, until the new shards serve; then exit with 4")
                     .implying("10m"),
-                flag("--force", "Split even if workers of an earlier release would stop"),
+                flag("--force", "Split even if that stops workers that state no shard count"),
                 flag("--cancel", "Give up the doublings that have not begun")},
                run_keyspace_split);
   keyspace.add("drop", "Delete a keyspace and all its data; asks first only with -i",

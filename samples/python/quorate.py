@@ -744,7 +744,7 @@ class Cluster(_Store):
         """Gives a keyspace more shards while it serves, and waits until they have taken over.
 
         shards: The present number times 2, 4, 8 or more. By default twice as many, unless it is splitting.
-        force: Split even if workers of an earlier release would stop.
+        force: Split even if that stops workers that state no shard count.
         timeout: Seconds until TimeoutError is raised. The split then continues.
         """
         keyspace = self.keyspace(name)
