@@ -84,6 +84,8 @@ def main():
     parser.add_argument("--from", dest="release", metavar="COMMIT",
                         help="build this release, start on it, and first upgrade, roll back and upgrade "
                              "again (95101da, 154213a or 9d0d5fa)")
+    parser.add_argument("--from-build", metavar="BUILD_DIR", type=lambda path: Path(path).resolve(),
+                        help="the same, starting on the programs of another build")
     arguments = parser.parse_intermixed_args()
     # The modules of the scenarios read the build directory when they are imported.
     os.environ["QUORATE_BUILD"] = str(arguments.build.resolve())
@@ -95,10 +97,10 @@ def main():
 
     if unknown := set(arguments.events) - set(EVENTS):
         parser.error(f"unknown event {unknown.pop()}; the events are: {' '.join(EVENTS)}")
-    if "upgrade" in arguments.events and not arguments.release:
-        parser.error("the event upgrade needs --from=COMMIT")
+    if "upgrade" in arguments.events and not (arguments.release or arguments.from_build):
+        parser.error("the event upgrade needs --from=COMMIT or --from-build=BUILD_DIR")
     enter_private_mounts()
-    earlier = build_release(arguments.release) if arguments.release else None
+    earlier = build_release(arguments.release) if arguments.release else arguments.from_build
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that the nodes are stopped
     seeds = [0]
     if FULL_RUN:
