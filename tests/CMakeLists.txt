@@ -74,6 +74,9 @@ add_test(NAME package_test
 # The downloads of cmake/setup.sh, against a local server.
 add_test(NAME setup_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/install/setup_test.py")
 
+# The stages of cmake/optimize.sh, on a tiny project.
+add_test(NAME optimize_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/install/optimize_test.py")
+
 # Other processors and compilers.
 file(GENERATE OUTPUT "${PROJECT_BINARY_DIR}/exported_flags"
   CONTENT "$<JOIN:$<TARGET_PROPERTY:quorate_actors,INTERFACE_COMPILE_OPTIONS>, >" CONDITION $<COMPILE_LANGUAGE:CXX>)
