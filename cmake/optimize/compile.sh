@@ -46,6 +46,9 @@ fi
 command+=("-frandom-seed=$object" -Wno-error)
 
 if [[ $stage == instrumented ]]; then
+  # These passes run after the counters are placed, so the profile still fits. Without them, code generation takes half the time.
+  command+=(--param=inline-unit-growth=0 -fno-tree-{pre,vectorize,dominator-opts} -fno-{code-hoisting,gcse,crossjumping}
+    -fno-{cse-follow-jumps,rerun-cse-after-loop,peephole2,schedule-insns2})
   # Atomic counters would slow a node so much that it would form other batches. The few lost counts are corrected below.
   exec "${command[@]}" -g0 -fprofile-generate -fprofile-update=single
 fi
