@@ -96,13 +96,28 @@ if [[ -z $training ]]; then
   training=$(printf %q "$root/tests/training/run.py")
   tools+=(python3)
 else
-  read -ra words <<<"${training//$'\n'/ }"
-  for word in "${words[@]}"; do
-    [[ ! -f $word ]] || training_files+=("$word")
+  # This splits the command as a shell does, without running it. A file after `>` is an output, which every training changes.
+  word_pattern=$'(>[[:space:]]*)?("[^"]*"|\'[^\']*\'|\\\\.|[^[:space:];&|<>()"\'\\])+'
+  rest=$training
+  while [[ $rest =~ $word_pattern ]]; do
+    word=${BASH_REMATCH[0]}
+    rest=${rest#*"$word"}
+    [[ $word != '>'* ]] || continue
+    plain=${word//[\"\'\\]/}
+    for name in "$plain" "${plain#*=}"; do
+      if [[ -f $name ]]; then
+        training_files+=("$name")
+        continue 2
+      fi
+    done
+    # A quoted text may be a command itself, as after `sh -c`.
+    [[ $plain == "$word" ]] || rest="$plain $rest"
   done
 fi
 
-refuse_clang() {
+check_compiler() {
+  [[ $cxx != *' '* || -x $cxx ]] || fail "CXX must name only the compiler, but is '$cxx'; put a launcher into \
+CMAKE_CXX_COMPILER_LAUNCHER, and options into CXXFLAGS"
   if [[ $("$cxx" --version 2>/dev/null) == *clang* ]]; then
     fail "the optimized build needs GCC, but $cxx is Clang; run it with CXX=g++"
   fi
@@ -120,7 +135,7 @@ check_tools() {
 }
 
 set_up() {
-  refuse_clang
+  check_compiler
   # Where setup installs nothing, a missing tool is reported before CAF is built.
   if [[ -n ${QUORATE_SKIP_PACKAGES:-} ]] || ! command -v apt-get >/dev/null; then
     check_tools
@@ -163,13 +178,41 @@ build() {
   fi >&2
 }
 
+# Prints the objects with counters, relative to their build folder. Each ends with a zero byte.
+instrumented_objects() {
+  { env -C "$instrumented" grep -rlZF --include='*.o' __gcov_init . || true; } | LC_ALL=C sort -z
+}
+
+# Refuses a project that would get no profile, or whose optimized program would behave differently.
+check_objects() {
+  local objects wrapped symbol
+  mapfile -d '' objects < <(instrumented_objects)
+  ((${#objects[@]} != 0)) || fail "no C++ source of ${targets[*]} is compiled with -O2 or more and without QUORATE_NO_PROFILE, \
+so there is nothing to optimize; use the build type Release"
+  # GCC joins a call with its definition before the linker can wrap it (GCC bug 88643). Only the training wraps end_after.
+  wrapped=$(ninja -C "$instrumented" -t commands "${targets[@]}" | { grep -oE -e '--wrap[=, ][[:alnum:]_]+' || true; } |
+    sed -e 's/^--wrap.//' -e '/^_ZN7quorate9end_after/d')
+  [[ -n $wrapped ]] || return 0
+  symbol=$(cd "$instrumented" && nm --extern-only --defined-only "${objects[@]}" | awk '{ print $3 }' | grep -xF "$wrapped") || true
+  [[ -z $symbol ]] || fail "link-time optimization would ignore --wrap=${symbol%%$'\n'*}; set the property QUORATE_NO_PROFILE on the \
+target that defines this symbol"
+}
+
+# check_stopped CAUSE: a program that exits later would miss this profile, and add its counts to the next one.
+check_stopped() {
+  local processes
+  processes=$(find /proc/[0-9]*/exe -printf '%h %l\n' 2>/dev/null | grep -F " $instrumented/" | cut -d ' ' -f 1 | cut -d / -f 3) || true
+  [[ -z $processes ]] || fail "$1 instrumented programs running (process ${processes//$'\n'/, }). Stop them; a training must \
+stop its programs with SIGTERM, and wait for them to exit"
+}
+
 # Prints a hash of everything that the profile depends on.
 training_inputs() {
   {
     echo "$training"
     cat /dev/null "${training_files[@]}"
     cd "$instrumented"
-    { grep -rlZF --include='*.o' __gcov_init . || true; } | LC_ALL=C sort -z | xargs -0r sha256sum
+    instrumented_objects | xargs -0r sha256sum
   } | sha256sum
 }
 
@@ -192,15 +235,18 @@ are needed. Run the programs below \$QUORATE_BUILD under load, stop them with SI
 
 train() {
   local inputs
+  check_objects
   inputs="// $(training_inputs)"
   if [[ -z $retrain && $(cat "$stamp" 2>/dev/null) == "$inputs" ]]; then
     echo "   The profile is up to date."
     return
   fi
+  check_stopped "an earlier run has left"
   rm -f "$stamp" "$optimized"/{build.log,warnings.log,quorate_*.deb,quorate-image.tar}
   find "$instrumented" "$optimized" -name '*.gcda' -delete
   QUORATE_BUILD=$instrumented env -u GCOV_PREFIX -u GCOV_PREFIX_STRIP bash -c "$training" </dev/null 9>&- ||
     fail "the training has failed with status $?: $training. Fix it and run this again; the instrumented build is kept"
+  check_stopped "the training has left"
   check_profile
   # GCC looks for a profile beside its object.
   (cd "$instrumented" && find . -name '*.gcda' -exec cp --parents --target-directory="$optimized" {} +)

@@ -4,6 +4,7 @@
 import fcntl
 import os
 import shutil
+import signal
 import subprocess
 import tempfile
 import unittest
@@ -11,6 +12,7 @@ from pathlib import Path
 
 SCRIPT = Path(__file__).resolve().parents[2] / "cmake/optimize.sh"
 REPLICA = "quorate_unit_replica"  # The script takes a library of this name for the request path.
+TRAINING = 'sh "my train.sh"; echo $$ > training.log'  # The quoted file is an input, and the log is none.
 FILES = {
     "CMakeLists.txt": """
         cmake_minimum_required(VERSION 3.25)
@@ -25,6 +27,7 @@ FILES = {
         set_target_properties(excluded PROPERTIES QUORATE_NO_PROFILE ON)
         add_executable(shop main.cpp)
         target_link_libraries(shop PRIVATE quorate_unit_replica light excluded)
+        target_link_options(shop PRIVATE ${SHOP_LINK_OPTIONS})
         """,
     "library/CMakeLists.txt": """
         add_library(quorate_unit_replica STATIC serve.cpp)
@@ -58,11 +61,13 @@ FILES = {
           quorate::end_after(5, "", 0);
         }
         """,
-    "train.sh": '"$QUORATE_BUILD/shop" 5000',
+    "my train.sh": '"$QUORATE_BUILD/shop" 5000',
 }
 
 
 class ProjectCase(unittest.TestCase):
+    project: Path
+
     @classmethod
     def setUpClass(cls) -> None:
         cls.project = Path(cls.enterClassContext(tempfile.TemporaryDirectory(prefix="my shop "))).resolve()
@@ -78,7 +83,7 @@ class ProjectCase(unittest.TestCase):
         return result.stdout
 
     def optimize(self, *arguments: str, status: int = 0, **environment: str) -> str:
-        return self.run_script("--source", ".", "--target=shop", "--train", "sh train.sh", *arguments,
+        return self.run_script("--source", ".", "--target=shop", "--train", TRAINING, *arguments,
                                status=status, **environment)
 
 
@@ -110,6 +115,9 @@ class RefusalTest(ProjectCase):
         compiler.chmod(0o755)
         self.assert_refused(self.optimize(status=1, CXX=str(compiler)), "needs GCC")
 
+    def test_a_launcher_in_the_compiler_variable(self) -> None:
+        self.assert_refused(self.optimize(status=1, CXX="ccache g++"), "CXX must name only the compiler")
+
     def test_a_missing_tool(self) -> None:
         tools = self.project / "bin"
         tools.mkdir()
@@ -119,6 +127,9 @@ class RefusalTest(ProjectCase):
 
 
 class BuildTest(ProjectCase):
+    build: Path
+    times: dict[Path, int]
+
     def compiled(self) -> set[str]:
         """Returns the stage and target of each object that has changed since the last call."""
         times = {path: path.stat().st_mtime_ns for path in self.build.rglob("*.o")}
@@ -136,6 +147,22 @@ class BuildTest(ProjectCase):
             self.assertIn("no profile of Quorate's request path", output)
         self.assertIn("\n60 s\n", output, "an instrumented node must get more time to stop")
         self.assertEqual(self.compiled(), set())
+
+    def check_a_program_left_running(self) -> None:
+        start = 'cp "$(command -v sleep)" "$QUORATE_BUILD"; "$QUORATE_BUILD/sleep" 60 >/dev/null 2>&1 & echo $! >pid'
+        output = self.optimize("--train", f'{start}; sh "my train.sh"', status=1)
+        process = int((self.project / "pid").read_text())
+        try:
+            self.assertIn(f"the training has left instrumented programs running (process {process})", output)
+            self.assertIn("an earlier run has left", self.optimize(status=1))
+        finally:
+            os.kill(process, signal.SIGKILL)
+
+    def check_wrapped_functions(self) -> None:
+        wrap = "-DSHOP_LINK_OPTIONS=LINKER:--wrap={0},--defsym=__wrap_{0}=main".format
+        self.assertIn("would ignore --wrap=_Z5servei", self.optimize("--", wrap("_Z5servei"), status=1))
+        output = self.optimize("--train=exit 3", "--", wrap("_Z8excludedv"), status=1)
+        self.assertIn("the training has failed", output, "an excluded target's function may be wrapped")
 
     def check_first_success(self) -> None:
         self.assertNotIn("warning", self.optimize())
@@ -160,7 +187,7 @@ class BuildTest(ProjectCase):
         self.assertNotIn("up to date", self.optimize("--retrain"))
         self.assertEqual(self.compiled(), profiled)
 
-        (self.project / "train.sh").write_text('"$QUORATE_BUILD/shop" 6000')
+        (self.project / "my train.sh").write_text('"$QUORATE_BUILD/shop" 6000')
         self.optimize()
         self.assertEqual(self.compiled(), profiled)
 
@@ -175,10 +202,16 @@ class BuildTest(ProjectCase):
 
     def test_each_run_repeats_only_what_is_out_of_date(self) -> None:
         self.build = self.project / "build"
-        self.times: dict[Path, int] = {}
+        self.times = {}
         self.check_failed_trainings()
+        self.check_a_program_left_running()
         self.check_first_success()
         self.check_changes()
+        self.check_wrapped_functions()
+
+    def test_a_build_type_without_optimization_is_refused(self) -> None:
+        output = self.optimize("--build=debug", "--", "-DCMAKE_BUILD_TYPE=Debug", status=1)
+        self.assertIn("there is nothing to optimize", output)
 
     def test_a_second_run_in_the_same_folder_is_refused(self) -> None:
         (self.project / "busy").mkdir()
