@@ -342,10 +342,13 @@ private:
 
   void check_moves(const keyspace_info& keyspace) {
     std::map<std::string, shard_numbers> by_cause;
-    for (const auto& shard : keyspace.shards)
-      if (survives(shard, 0) && !shard.is_splitting() && (shard.is_moving() || !shard.why.empty()) &&
-          (!shard.why.starts_with("the replica on") || shard.why.find("waiting for") != std::string::npos))
+    for (const auto& shard : keyspace.shards) {
+      const auto is_waiting = shard.why.find("waiting for") != std::string::npos;
+      const auto is_reported_elsewhere = shard.is_splitting() || shard.why.starts_with("the replica on");
+      if (survives(shard, 0) && (shard.is_moving() || !shard.why.empty()) &&
+          (is_waiting || !is_reported_elsewhere))
         by_cause[shard.why.empty() ? shard.state() : shard.why].push_back(shard.shard);
+    }
     for (const auto& [why, shards] : by_cause)
       // Only these causes need an operator: they name a node or disk space that is missing.
       if (why.find("waiting for") != std::string::npos && !why.ends_with("a plan"))
