@@ -16,7 +16,7 @@ constexpr std::int64_t deliver_letters_min = 16;
 constexpr std::size_t deliver_letters_max = 1'024;
 constexpr std::size_t deliver_bytes_max = std::size_t{256} << 10;  // the last letter may exceed it
 constexpr std::size_t ack_numbers_max = 8'192;
-// Each Ack costs a batch, so one follows the last by at least this time. No letter waits for an Ack.
+// Each Ack costs a batch, so one that is not full follows the last by at least this time. No letter waits for an Ack.
 constexpr duration ack_pause = std::chrono::milliseconds{100};
 constexpr duration deliver_pause_min = std::chrono::milliseconds{20};
 constexpr duration deliver_pause_max = std::chrono::seconds{2};
@@ -156,7 +156,8 @@ std::vector<std::uint64_t> courier::take_acknowledgements(const store_view& rows
     acknowledging_.pop_back();
   if (!acknowledging_.empty() && now < acknowledge_again_at_)
     return {};
-  if (acknowledging_.empty() && (executed_.empty() || now < acknowledged_at_ + ack_pause))
+  const auto gathers = executed_.size() < ack_numbers_max && now < acknowledged_at_ + ack_pause;
+  if (acknowledging_.empty() && (executed_.empty() || gathers))
     return {};
   const auto end =
       executed_.begin() +

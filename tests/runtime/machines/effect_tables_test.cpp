@@ -187,17 +187,20 @@ TEST_CASE("a restored source repeats no old message and loses no new one, and cl
 
 /// A group with a courier, and the target of its letters.
 struct carried_letters {
-  /// Delivers the waiting letters, and takes the receipt. Returns when the courier wants to run again.
+  /// Delivers the waiting letters, and takes the receipts. Returns when the courier wants to run again.
   time_point deliver(time_point now) {
     std::optional<machine_answer> answer;
     const auto send = [&](const std::string&, std::uint32_t, const effect_wire::Request& request) {
       answer = target.apply(encode_effects_request(request), command_kind::node, target.rows);
       return token{1};
     };
-    static_cast<void>(carrier.deliver(source.rows, read_effects_head(source.rows), send, now));
-    if (answer)
+    for (;;) {
+      const auto again_at = carrier.deliver(source.rows, read_effects_head(source.rows), send, now);
+      if (!answer)
+        return again_at;
       carrier.on({token{1}, answer->code, payload{std::move(answer->body)}}, now);
-    return carrier.deliver(source.rows, read_effects_head(source.rows), send, now);
+      answer.reset();
+    }
   }
   void erase(std::span<const std::uint64_t> numbers) {
     effect_tables tables{source.rows};
@@ -229,6 +232,17 @@ TEST_CASE("letters that follow each other are delivered at once and acknowledged
   CHECK(letters.target.rows.get("taken") == "abbb");
   CHECK(letters.acknowledge(1'100ms) == 3);
   CHECK(letters.deliver(1'100ms) == time_point::max());
+}
+
+TEST_CASE("a full Ack does not wait for the pause") {
+  carried_letters letters;
+  for (auto i = 0; i < 2 * 8'192 + 1; ++i)
+    letters.source.send("", letters.source.rows);
+  letters.deliver(1s);
+  CHECK(letters.acknowledge(1s) == 8'192);
+  CHECK(letters.acknowledge(1s) == 8'192);
+  CHECK(letters.acknowledge(1s) == 0);
+  CHECK(letters.acknowledge(1'100ms) == 1);
 }
 
 TEST_CASE("a new courier finds the letters behind those that were acknowledged") {
