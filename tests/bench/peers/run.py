@@ -172,6 +172,8 @@ class Comparison:
             with contextlib.ExitStack() as running:
                 systems = [running.enter_context(QuorateKeys(builds[name], name))
                            for name in in_turn([first, second], turn)]
+                for system in systems if turn == 0 else []:
+                    test_read_back(system)
                 for load in loads:
                     rates = {system.name: recorder.measure(system, load, systems).per_second
                              for system in systems}
@@ -263,6 +265,8 @@ def main() -> int:
     if "restate" in homes and not is_private():
         del homes["restate"]
         progress("Skipping restate, which would contact GitHub. It needs unshare, ip and user namespaces.")
+    if options.update_docs and "puts" in options.only and not homes.keys() >= set(PARTS["puts"]):
+        sys.exit("The manual's table of puts needs both ZooKeeper and NATS; run without --update-docs.")
     for stop in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(stop, lambda number, _: sys.exit(128 + number))  # Ends the nodes.
     options.output.mkdir(parents=True, exist_ok=True)
