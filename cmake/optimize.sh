@@ -71,6 +71,8 @@ done
 
 [[ -f $source/CMakeLists.txt ]] || refuse "--source needs a CMake project, and $source has no CMakeLists.txt"
 [[ $source == "$root" || (-n $training && ${#targets[@]} != 0) ]] || refuse "--source needs --target and --train"
+[[ ${cmake_arguments[*]} != *CMAKE_PROJECT_INCLUDE[:=]* ]] ||
+  refuse "the script sets CMAKE_PROJECT_INCLUDE itself; use CMAKE_PROJECT_INCLUDE_BEFORE"
 [[ -z $run_tests || ${#targets[@]} == 0 ]] || refuse "--test is for Quorate's package, so it takes no --target or --source"
 
 builds=$(realpath -m -- "${builds:-$source/build}")

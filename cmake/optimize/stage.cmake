@@ -33,8 +33,12 @@ function(quorate_stage_link target)
   list(FILTER options INCLUDE REGEX "^-(W[^,]*$|f(file|debug)-prefix-map=)")
   # Code outside this share of all executed blocks is optimized for size. The default of 99 % is too little for a node's flat profile.
   target_link_options(${target} PRIVATE --param=hot-bb-count-ws-permille=999)
+  set(jobs auto)
+  if("$ENV{CMAKE_BUILD_PARALLEL_LEVEL}" MATCHES "^[1-9][0-9]*$")
+    set(jobs "$ENV{CMAKE_BUILD_PARALLEL_LEVEL}")
+  endif()
   # lld cannot read GCC's objects for link-time optimization.
-  target_link_options(${target} PRIVATE ${options} -Wno-error -flto=auto -fuse-ld=bfd)
+  target_link_options(${target} PRIVATE ${options} -Wno-error -flto=${jobs} -fuse-ld=bfd)
 endfunction()
 
 function(quorate_stage_directory directory)
