@@ -149,7 +149,8 @@ class BuildTest(ProjectCase):
         self.assertEqual(self.compiled(), set())
 
     def check_a_program_left_running(self) -> None:
-        start = 'cp "$(command -v sleep)" "$QUORATE_BUILD"; "$QUORATE_BUILD/sleep" 60 >/dev/null 2>&1 & echo $! >pid'
+        start = ('cp "$(command -v sleep)" "$QUORATE_BUILD"; '
+                 '"$QUORATE_BUILD/sleep" 60 >/dev/null 2>&1 & echo $! >pid')
         output = self.optimize("--train", f'{start}; sh "my train.sh"', status=1)
         process = int((self.project / "pid").read_text())
         try:
