@@ -100,8 +100,6 @@ class Comparison:
                          f"{written} / {theirs.written_bytes / load.bytes:.1f}",
                          both(ours, theirs, "peak_mib")])
         self.report.table(name, ["in flight, value", *COLUMNS, "bytes written per byte", "peak MiB"], rows)
-        for row in rows if name == "puts" else []:
-            self.report.row_in_brief(row[:4])
 
     def puts(self):
         self.put_table("puts", {load: self.compare([self.sized(load)], self.options.rounds)[0]

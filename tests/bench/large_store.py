@@ -61,7 +61,6 @@ class LargeStore:
                 self.versus("count, ms", ours.count.p50_ms, theirs.count.p50_ms, 1, at_most=0.1),
                 self.versus("peak MiB", ours.gets.peak_mib, theirs.gets.peak_mib, at_most=0.5)]
         self.report.table("large", [f"{self.size(2_000_000):,} keys", QUORATE, ETCD, "ratio"], rows)
-        self.report.row_in_brief(["256, 100 B; 2 million keys", *rows[0][1:]])
         self.report.table("keys", ["keys", "puts /s", "ratio", "p99 ms", "gets /s", "ratio", "first page ms",
                                    "fill: bytes written per byte", "busiest thread: puts", "gets",
                                    "peak MiB"],

@@ -41,6 +41,7 @@ OPTIMIZED = "Quorate, optimized"
 # Lowest ratios to the fastest peer, by the requests in flight.
 OPTIMIZED_PUT_GOALS = {1: 1.4, 256: 2.3}
 RESTATE_GOALS = {"deposit": {1: 8, 256: 25}, "workflow": {1: 10, 256: 10}}
+README_TITLES = {"deposit": "an actor's command", "workflow": "a workflow of three steps"}
 
 Item = TypeVar("Item")
 # By system and requests in flight, and then by whether the leader alone was loaded.
@@ -130,6 +131,8 @@ class Comparison:
             ratio = f"{rates['Quorate'] / rates[fastest]:.2f}"
             rows.append([clients, *(f"{rates[name]:,.0f}" for name in ["Quorate", *peers]), ratio,
                          *latencies(rounds["Quorate", clients], rounds[fastest, clients])])
+            self.report.row_in_brief([f"put of 100 bytes, {clients}", f"{rates['Quorate']:,.0f}",
+                                      f"{fastest}: {rates[fastest]:,.0f}", ratio])
             if OPTIMIZED in rates:
                 goal = self.report.goal(rates[OPTIMIZED] / rates[fastest], OPTIMIZED_PUT_GOALS[clients])
                 optimized_rows.append([clients, f"{rates[OPTIMIZED]:,.0f}", fastest, ratio, goal])
@@ -160,6 +163,8 @@ class Comparison:
                 rows.append([clients, f"{median_of(ours):,.0f}", f"{median_of(theirs):,.0f}",
                              self.report.goal(ratio, RESTATE_GOALS[work][clients], digits=1),
                              *latencies(ours, theirs)])
+                self.report.row_in_brief([f"{README_TITLES[work]}, {clients}", f"{median_of(ours):,.0f}",
+                                          f"Restate: {median_of(theirs):,.0f}", str(ratio)])
             self.report.table(f"peers-{part}",
                               ["in flight", "Quorate /s", "Restate /s", "ratio", "p50 ms", "p99 ms"], rows)
 
