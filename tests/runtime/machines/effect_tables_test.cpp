@@ -190,7 +190,8 @@ struct carried_letters {
   /// Delivers the waiting letters, and takes the receipts. Returns when the courier wants to run again.
   time_point deliver(time_point now) {
     std::optional<machine_answer> answer;
-    const auto send = [&](const std::string&, std::uint32_t, const effect_wire::Request& request) {
+    const auto send = [&](const std::string&, std::uint32_t, effect_wire::Request request) {
+      request.clear_pace();  // so that the target takes all letters of a Deliver
       answer = target.apply(encode_effects_request(request), command_kind::node, target.rows);
       return token{1};
     };
