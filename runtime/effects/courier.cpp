@@ -106,8 +106,8 @@ time_point courier::deliver(const store_view& rows, const effect_wire::Head& hea
                             time_point now) {
   read_outbox(rows, head);
   auto again_at = read_from_ < head.outbox_next() ? now : time_point::max();
-  if (!executed_.empty() && now < acknowledged_at_ + ack_pause)
-    again_at = std::min(again_at, acknowledged_at_ + ack_pause);
+  if (!executed_.empty() && now < gather_until_)
+    again_at = std::min(again_at, gather_until_);
   for (auto one = lanes_.begin(); one != lanes_.end();) {
     auto& [to, waiting] = *one;
     if (waiting.send_at <= now)
@@ -156,7 +156,7 @@ std::vector<std::uint64_t> courier::take_acknowledgements(const store_view& rows
     acknowledging_.pop_back();
   if (!acknowledging_.empty() && now < acknowledge_again_at_)
     return {};
-  const auto gathers = executed_.size() < ack_numbers_max && now < acknowledged_at_ + ack_pause;
+  const auto gathers = executed_.size() < ack_numbers_max && now < gather_until_;
   if (acknowledging_.empty() && (executed_.empty() || gathers))
     return {};
   const auto end =
@@ -164,7 +164,7 @@ std::vector<std::uint64_t> courier::take_acknowledgements(const store_view& rows
       static_cast<std::ptrdiff_t>(std::min(executed_.size(), ack_numbers_max - acknowledging_.size()));
   acknowledging_.insert(acknowledging_.end(), executed_.begin(), end);
   executed_.erase(executed_.begin(), end);
-  acknowledged_at_ = now;
+  gather_until_ = now + ack_pause;
   acknowledge_again_at_ = now + patience;
   return acknowledging_;
 }

@@ -65,7 +65,7 @@ private:
   std::uint64_t read_from_ = 0;
   std::vector<std::uint64_t> executed_;       ///< by their targets, and not in an Ack yet
   std::vector<std::uint64_t> acknowledging_;  ///< in the last Ack
-  time_point acknowledged_at_{};
+  time_point gather_until_{};                 ///< before this, only a full or repeated Ack is due
   time_point acknowledge_again_at_{};
 };
 
