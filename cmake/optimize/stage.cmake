@@ -31,7 +31,7 @@ function(quorate_stage_link target)
   # The link generates the code, so it needs the options for warnings and for paths in debug information.
   get_property(options TARGET ${target} PROPERTY COMPILE_OPTIONS)
   list(FILTER options INCLUDE REGEX "^-(W[^,]*$|f(file|debug)-prefix-map=)")
-  # Code outside this share of all executed blocks is optimized for size. The default of 99 % is too little for a node's flat profile.
+  # Code outside this share of all executed blocks is optimized for size. A node's profile is flat, so this is above GCC's 99 %.
   target_link_options(${target} PRIVATE --param=hot-bb-count-ws-permille=999)
   set(jobs auto)
   if("$ENV{CMAKE_BUILD_PARALLEL_LEVEL}" MATCHES "^[1-9][0-9]*$")

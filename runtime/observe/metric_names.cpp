@@ -19,7 +19,7 @@ constexpr std::array names{
     metric_name{"quarantined", gauge, "",
                 "1 if the node rejects requests because its state diverged from the majority."},
     metric_name{"other_histories", gauge, "",
-                "Other histories of the cluster whose nodes this node meets, and which are not fenced."},
+                "Other lineages of the cluster whose nodes this node meets, and which are not fenced."},
     metric_name{"clock_offset_seconds", gauge, "",
                 "The node's clock minus the majority's, or the most distant member's if no majority agrees."},
     metric_name{"member", gauge, "", "1 if the node is a voting member."},
