@@ -3,7 +3,7 @@
 
 #include "actors/wording.hpp"
 #include "runtime/cli/keyspace_info.hpp"
-#include "runtime/shards/split_rule.hpp"
+#include "runtime/cli/split_diagnosis.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -24,25 +24,6 @@ std::string shards_text(const shard_numbers& shards, const std::string& keyspace
   for (std::size_t i = 0; i < std::min(shards.size(), named_max + 1); ++i)
     numbers.push_back(i < named_max ? std::to_string(shards[i]) : "...");
   return count_text(shards.size(), "shard") + " of " + keyspace + " (" + listed(numbers) + ")";
-}
-
-/// Applies the planner's rule to one of `all` keyspaces.
-split_advice split_advice_for(const keyspace_info& keyspace, const std::vector<keyspace_info>& all,
-                              std::size_t nodes) {
-  split_facts facts{keyspace.replicas, nodes};
-  facts.cores = keyspace.node_cores;
-  for (const auto& shard : keyspace.shards)
-    facts.add_shard(shard.bytes.value_or(0), shard.busy_percent, shard.pruning);
-  for (const auto& other : all)
-    for (const auto& shard : other.shards)
-      for (const auto& node : shard.target)
-        if (other.name != keyspace.name)
-          facts.add_other(node);
-  return advise_split(std::move(facts));
-}
-
-std::string split_command_text(const std::string& keyspace, std::size_t shards) {
-  return "quorate keyspace split " + keyspace + " --shards=" + std::to_string(shards);
 }
 
 /// Whether the node reports a replica of a shard that was split.
@@ -88,54 +69,15 @@ public:
                   "Wait for it. If a shard has no majority, run quorate keyspace drop " + keyspace_ +
                       " --force.");
     check_tolerance(keyspace);
-    check_split(keyspace);
+    check_split(keyspace, findings_);
     check_moves(keyspace);
     check_zones(keyspace);
   }
 
-  /// Warns if there are fewer replicas than nodes that take them. Otherwise the planner gives each node some.
-  void check_unused_nodes(const std::vector<keyspace_info>& keyspaces) {
-    const auto replicas_of = [](const keyspace_info& one) {
-      return one.dropping ? 0 : one.shards.size() * one.replicas;
-    };
-    std::size_t replicas = 0;
-    auto unused = holders_;
-    for (const auto& keyspace : keyspaces) {
-      replicas += replicas_of(keyspace);
-      for (const auto& shard : keyspace.shards)
-        for (const auto& node : shard.target)
-          unused.erase(node);
-    }
-    if (replicas == 0 || replicas >= holders_.size() || unused.empty())
-      return;
-    const auto& largest = *std::ranges::max_element(keyspaces, {}, replicas_of);
-    if (largest.split.shards != 0)
-      return;
-    const auto shards = std::max<std::size_t>(2 * largest.shards.size(),
-                                              split_advice_for(largest, keyspaces, holders_.size()).shards);
-    keyspace_ = largest.name;
-    warn("unused_nodes", "",
-         "the keyspaces have too few shards for " + count_text(holders_.size(), "node") + ", so " +
-             listed(std::vector<std::string>(unused.begin(), unused.end())) + " can get no replica",
-         "To use them, " + (largest.auto_shards ? "wait until " + keyspace_ + " splits by itself, or " : "") +
-             "run " + split_command_text(keyspace_, shards) + ". Or create further keyspaces.");
-  }
-
-  /// Recommends the splits that the planner would make if the keyspaces had shards = auto.
-  void check_shard_counts(const std::vector<keyspace_info>& keyspaces) {
-    for (const auto& keyspace : keyspaces) {
-      const auto is_advised = [&](const finding& one) {
-        return one.check == "unused_nodes" && one.keyspace == keyspace.name;
-      };
-      if (!all_up_ || keyspace.dropping || keyspace.auto_shards || keyspace.split.shards != 0 ||
-          std::ranges::any_of(findings_, is_advised))
-        continue;
-      keyspace_ = keyspace.name;
-      if (const auto advice = split_advice_for(keyspace, keyspaces, holders_.size()); !advice.why.empty())
-        warn("few_shards", "", "the keyspace " + keyspace_ + " has too few shards: " + advice.why,
-             "Run " + split_command_text(keyspace_, advice.shards) +
-                 ", or let it split by itself with quorate keyspace create " + keyspace_ + " --shards=auto.");
-    }
+  void check_sizes(const std::vector<keyspace_info>& keyspaces) {
+    check_unused_nodes(keyspaces, holders_, findings_);
+    if (all_up_)
+      check_shard_counts(keyspaces, holders_.size(), findings_);
   }
 
   void report_waiting(const waiting_keyspace_info& keyspace) {
@@ -143,8 +85,7 @@ public:
     warn("keyspace_waiting", "",
          "the configured keyspace " + keyspace_ + " is not created yet: " + keyspace.why,
          "It is created by itself once that changes. Add nodes with votes = false and --join, or create it "
-         "now "
-         "with other settings: quorate keyspace create " +
+         "now with other settings: quorate keyspace create " +
              keyspace_ + ".");
   }
 
@@ -319,27 +260,6 @@ private:
            remedy);
   }
 
-  void check_split(const keyspace_info& keyspace) {
-    const auto& split = keyspace.split;
-    const auto subject = "the split of " + keyspace_ + " into " + count_text(split.shards, "shard");
-    const auto cancel = "quorate keyspace split " + keyspace_ + " --cancel";
-    const std::string unblock =
-        std::ranges::all_of(keyspace.shards, &shard_info::available)
-            ? "Make room or add nodes, and it continues by itself."
-            : "Follow the remedy for the shards without a majority, and it continues by itself.";
-    if (split.blocked)
-      fail("shard_split", "", subject + " is blocked: " + split.why,
-           unblock + (split.shards > keyspace.shards.size()
-                          ? " To give up the remaining doublings, run " + cancel + "."
-                          : ""));
-    else if (split.shards != 0)
-      warn("shard_split", "", subject + " is in progress: " + split.why,
-           "Wait for it with " + split_command_text(keyspace_, split.shards) + " --wait.");
-    else if (!split.refusal.empty())
-      warn("shard_split", "", "the last split of " + keyspace_ + " was refused: " + split.refusal,
-           "Remove the cause and split it again, or dismiss this warning with " + cancel + ".");
-  }
-
   void check_moves(const keyspace_info& keyspace) {
     std::map<std::string, shard_numbers> by_cause;
     for (const auto& shard : keyspace.shards) {
@@ -401,8 +321,7 @@ std::vector<finding> diagnose_shards(const node_report& reference,
   shard_examination examined{reference, nodes, all};
   for (const auto& keyspace : reference.keyspaces)
     examined.check(keyspace);
-  examined.check_unused_nodes(reference.keyspaces);
-  examined.check_shard_counts(reference.keyspaces);
+  examined.check_sizes(reference.keyspaces);
   // The nodes' config files may differ, and a node that lags may wait for a keyspace that exists.
   std::set<std::string> seen;
   for (const auto& keyspace : reference.keyspaces)
