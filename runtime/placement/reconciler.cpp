@@ -5,9 +5,8 @@
 #include "actors/fatal_storage_error.hpp"
 #include "protocols/quorum.hpp"
 #include "runtime/members/epoch_record.hpp"
+#include "runtime/placement/due_reports.hpp"
 #include "runtime/placement/saved_assignments.hpp"
-#include "runtime/shards/map_claims.hpp"
-#include "runtime/shards/shard_ancestry.hpp"
 #include "runtime/shards/shard_room.hpp"
 
 #include <algorithm>
@@ -453,67 +452,18 @@ void reconciler::publish_view(out& o) const {
 // --- reports -------------------------------------------------------------------------------------
 
 std::optional<shards::Report> reconciler::claim_of(const holding& held) const {
-  if (!held.progress || !map_is_current() || held.row->dropping())
+  if (!held.progress || !map_is_current())
     return std::nullopt;
-  const auto has_outlived = held.saved.history() != cluster_.map->history() || held.row->lost();
-  // A child that cannot vote in its first epoch may have no state.
-  const auto is_empty_child =
-      held.row->parent() != 0 && !held.progress->member && held.progress->epoch.value <= first_epoch_of_child;
-  // A member with a row of the lost history can order a seal even after the shard has been taken back.
-  if (!has_sealed(held.progress) && (!has_outlived || held.progress->ended || is_empty_child))
-    return std::nullopt;
-  shards::Report report;
-  report.set_group(held.row->group());
-  auto& claim = *report.mutable_claim();
-  *claim.mutable_row() = *held.row;
-  claim.set_epoch(held.progress->epoch.value);
-  claim.set_plan(held.progress->plan);
-  claim.set_first_child(held.progress->first_child.value);
-  for (const auto member : held.progress->members)
-    claim.add_members(member.value);
-  return is_new_claim(*cluster_.map, *cluster_.record, claim) ? std::optional{std::move(report)}
-                                                              : std::nullopt;
-}
-
-bool reconciler::has_split_answer(const holding& held) const {
-  const auto& row = *held.row;
-  if (!held.progress || row.split_step() == 0 || row.split_step() != held.progress->split_step ||
-      row.prepared() || row.ended() || row.dropping() || row.lost())
-    return false;
-  // A parent keeps its step after a refusal.
-  const auto* keyspace = cluster_.map->find(row.keyspace());
-  return !is_parent(row) || held.progress->prepared ||
-         (keyspace != nullptr && keyspace->settings.split_refusal().empty());
+  const auto is_foreign = held.saved.history() != cluster_.map->history();
+  return due_claim(*held.row, *held.progress, is_foreign, cluster_);
 }
 
 std::optional<shards::Report> reconciler::report_of(const holding& held) const {
   if (auto claim = claim_of(held))
     return claim;
-  if (!held.progress || !held.progress->member || !cluster_.map ||
-      held.saved.history() != cluster_.map->history())
+  if (!held.progress || !cluster_.map || held.saved.history() != cluster_.map->history())
     return std::nullopt;
-  const auto& row = *held.row;
-  const auto& progress = *held.progress;
-  const auto finished = !row.dropping() && !is_stable(row) && progress.closed && progress.plan == row.plan();
-  const auto ended = progress.ended && !row.ended();
-  const auto answered = has_split_answer(held);
-  const auto pruned = row.pruning() && !progress.pruning && !row.dropping() && !row.lost();
-  if (!finished && !ended && !answered && !pruned)
-    return std::nullopt;
-  shards::Report report;
-  report.set_group(row.group());
-  report.set_ended(ended);
-  report.set_first_child(progress.first_child.value);
-  report.set_pruned(pruned);
-  if (answered) {
-    report.set_split_step(progress.split_step);
-    report.set_split_refusal(progress.split_refusal);
-  }
-  if (finished) {
-    report.set_plan(progress.plan);
-    report.set_epoch(progress.epoch.value);
-  }
-  return report;
+  return due_report(*held.row, *held.progress, *cluster_.map);
 }
 
 void reconciler::report(std::optional<group_id> only, out& o) {

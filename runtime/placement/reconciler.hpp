@@ -96,8 +96,6 @@ private:
   void publish_view(out& o) const;
   /// Set if the replica has outlived a recovery of group 0, and the map has yet to learn of it (map_claims.hpp).
   [[nodiscard]] std::optional<shards::Report> claim_of(const holding& held) const;
-  /// Whether the map has yet to learn how the replica has answered the request to prepare a split.
-  [[nodiscard]] bool has_split_answer(const holding& held) const;
   [[nodiscard]] std::optional<shards::Report> report_of(const holding& held) const;
   /// Sends the reports of `only`, or of all groups, and keeps the timer running while there are any.
   void report(std::optional<group_id> only, out& o);
