@@ -5,8 +5,7 @@
 #include "runtime/effects/effect_rows.hpp"
 #include "runtime/effects/event_table.hpp"
 #include "runtime/handle/actor_inbox.hpp"
-#include "runtime/handle/handle_operation.hpp"
-#include "runtime/handle/job_window.hpp"
+#include "runtime/handle/job_attempts.hpp"
 #include "runtime/handle/worker_leases.hpp"
 #include "runtime/handle/worker_tracker.hpp"
 #include "runtime/machines/actor_machine.hpp"
@@ -20,7 +19,6 @@
 #include <algorithm>
 #include <deque>
 #include <list>
-#include <map>
 
 namespace quorate {
 
@@ -69,26 +67,15 @@ private:
   using instant = caf::actor_clock::time_point;
   using lane = event_lane;
   using intent = worker_leases::intent;
-  using job = job_window::job;
-  using stage = job_window::stage;
 
-  /// A job that must run alone looks for its turn this often.
-  static constexpr duration suspect_pause = std::chrono::milliseconds{200};
   static constexpr duration failure_pause = std::chrono::milliseconds{500};
   /// How long a drained worker waits for a shard to confirm its release.
   static constexpr duration release_time_max = std::chrono::milliseconds{300};
 
   enum class drain_stage : std::uint8_t { none, finishing, releasing };
 
-  /// A request that is open at the receiver.
-  struct call {
-    lane* of = nullptr;
-    std::uint64_t round = 0;
-    std::uint64_t position = 0;
-    instant deadline{};
-  };
-
   [[nodiscard]] bool is_consumer() const { return !setup_.consumer.empty(); }
+  [[nodiscard]] std::string entity_key() const { return setup_.actor + '/' + setup_.entity->key(); }
 
   /// Returns a callback for the connection's threads, which runs `task` in this actor.
   template <class Task>
@@ -140,7 +127,7 @@ private:
         return end({found.code, found.why});
       auto& own = setup_.groups.front().shard;
       shard_of_command_ = own.shard;
-      own.shard = shard_of(setup_.actor + '/' + setup_.entity->key(), found.shards);
+      own.shard = shard_of(entity_key(), found.shards);
       own.shards = found.shards;
       open_lanes();
     };
@@ -187,9 +174,7 @@ private:
     one.rows.clear();
     one.needs_stream = false;
     one.stale_calls = one.calls;
-    const auto only = setup_.entity
-                          ? key_filter{setup_.actor + '/' + setup_.entity->key(), outline_of_actor_event}
-                          : key_filter{};
+    const auto only = setup_.entity ? key_filter{entity_key(), outline_of_actor_event} : key_filter{};
     one.stream =
         setup_.connection->follow_key(one.shard, actor_service, one.window.done() + 1, only,
                                       in_actor([this, &one, round = ++one.round](const feed_part& part) {
@@ -199,13 +184,12 @@ private:
   }
 
   void take(lane& one, const feed_part& part) {
+    const auto shards = shard_count_in(part.code, part.why.view());
     // A wait without a key does not know the count that its shard refers to.
-    if (const auto shards = shard_count_in(part.code, part.why.view());
-        is_consumer() ? shards > lanes_.size() : shards != 0 && (!setup_.entity || setup_.entity->has_key()))
+    if (is_consumer() ? shards > lanes_.size() : shards != 0 && (!setup_.entity || setup_.entity->has_key()))
       return divide_lanes(shards);
     const auto may_recover =
-        is_consumer() && (part.code == errc::compacted || part.code == errc::no_such_keyspace ||
-                          shard_count_in(part.code, part.why.view()) != 0);
+        is_consumer() && (part.code == errc::compacted || part.code == errc::no_such_keyspace || shards != 0);
     if (part.code != errc::ok && !may_recover)
       return end({part.code, std::string{part.why.view()}});
     if (part.code != errc::ok) {
@@ -248,8 +232,9 @@ private:
     if (one.is_divided)
       return serve_all();
     const auto now = clock().now();
-    auto again_at = is_consumer() ? check_deadlines(one.predecessor != nullptr ? *one.predecessor : one, now)
-                                  : instant::max();
+    auto again_at = is_consumer()
+                        ? attempts_.check_deadlines(one.predecessor != nullptr ? *one.predecessor : one, now)
+                        : instant::max();
     if (one.predecessor != nullptr && one.predecessor->calls == 0)
       inherit_progress(one);
     const auto is_stuck = again_at <= now;
@@ -283,30 +268,10 @@ private:
     });
   }
 
-  /// Whether this job may be the one that has ended earlier workers. Two of them never run together, so that it
-  /// does not take others with it to the dead letters.
-  [[nodiscard]] bool is_suspect(const job& next) const {
-    return next.was_interrupted && next.attempts + (next.at == stage::open ? 0 : 1) == setup_.attempts_max;
-  }
-
-  [[nodiscard]] bool runs_suspect() const {
-    return std::ranges::any_of(lanes_, [&](const lane& one) {
-      return one.epoch != 0 && std::ranges::any_of(one.window.running(), [&](const auto& other) {
-               return other.second->at != stage::due && is_suspect(*other.second);
-             });
-    });
-  }
-
   /// Returns when to call it again.
-  instant begin_attempt(lane& one, job& next, instant now) {
-    if (next.at == stage::due && now < next.retry_at)
-      return next.retry_at;
-    if (next.at == stage::due && is_suspect(next) && runs_suspect())
-      return now + suspect_pause;
-    if (next.at == stage::due)
-      next.at = setup_.attempts_max == 0 ? stage::stored : stage::announced;
-    if (next.at != stage::stored)
-      return instant::max();
+  instant begin_attempt(lane& one, job_window::job& next, instant now) {
+    if (const auto again_at = attempts_.prepare(next, now))
+      return *again_at;
     // An event without an origin is from a shard that was never split, which may be the parent of the lane's.
     const auto shard =
         next.event.has_origin() ? one.shard.shard : shard_of_command_.value_or(one.shard.shard);
@@ -318,28 +283,11 @@ private:
                " cannot be decoded; check that this program and the nodes use compatible types"});
       return instant::max();
     }
-    next.at = stage::open;
-    ++next.attempts;
-    ++one.calls;
-    const auto number = ++calls_sent_;
-    calls_.emplace(number, call{&one, one.round, next.position, now + setup_.handler_timeout});
+    const auto number = attempts_.open(one, next, now);
     request(setup_.receiver, caf::infinite, std::move(message))
         .then([this, number] { handled(number, {}); },
               [this, number](const caf::error& error) { handled(number, error); });
     return now + setup_.handler_timeout;
-  }
-
-  /// Forgets an open call, and returns its job unless the window has dropped that.
-  job* close_call(std::uint64_t number) {
-    const auto closed = calls_.extract(number).mapped();
-    auto& one = *closed.of;
-    --one.calls;
-    if (closed.round != one.round) {
-      --one.stale_calls;
-      return nullptr;
-    }
-    const auto found = one.window.running().find(closed.position);
-    return found == one.window.running().end() ? nullptr : found->second;
   }
 
   void handled(std::uint64_t number, const caf::error& error) {
@@ -349,39 +297,8 @@ private:
     if (error &&
         (!is_consumer() || error == caf::sec::unexpected_message || error == caf::sec::unexpected_response))
       return end({errc::invalid_command, "the receiver failed to handle an event: " + caf::to_string(error)});
-    const auto now = clock().now();
-    // Later requests may have waited for this one in the receiver's mailbox.
-    for (auto later = calls_.upper_bound(number); later != calls_.end(); ++later)
-      if (now < later->second.deadline)
-        later->second.deadline = now + setup_.handler_timeout;
-    if (!calls_.contains(number))
-      return;
-    auto& one = *calls_.at(number).of;
-    if (auto* ended = close_call(number); ended != nullptr && error) {
-      ended->gives_up_at = std::min(ended->gives_up_at, now + setup_.handler_timeout);
-      one.gives_way = one.gives_way || (now >= ended->gives_up_at && setup_.attempts_max == 0);
-      one.window.fail(*ended, error_text(error), now);
-    } else if (ended != nullptr) {
-      one.window.finish(*ended);
-    }
-    serve(one);
-  }
-
-  /// Returns the earliest deadline of the lane's calls. If attempts are counted, it first fails those that are overdue.
-  instant check_deadlines(lane& one, instant now) {
-    auto earliest = instant::max();
-    for (auto next = calls_.begin(); next != calls_.end();) {
-      const auto [number, open] = *next++;
-      if (open.of != &one)
-        continue;
-      if (now < open.deadline || setup_.attempts_max == 0) {
-        earliest = std::min(earliest, open.deadline);
-      } else if (auto* overdue = close_call(number)) {
-        one.window.fail(*overdue, "the worker did not respond within its handler_timeout", now);
-        one.gives_way = true;
-      }
-    }
-    return earliest;
+    if (auto* one = attempts_.finish(number, error, clock().now()))
+      serve(*one);
   }
 
   // --- leases ------------------------------------------------------------------------------------
@@ -476,7 +393,7 @@ private:
       setup_.connection->unfollow(parent.stream);
     }
     for (std::uint32_t shard = 0; shard < shards; ++shard) {
-      if (setup_.entity && shard != shard_of(setup_.actor + '/' + setup_.entity->key(), shards))
+      if (setup_.entity && shard != shard_of(entity_key(), shards))
         continue;
       auto& parent = parents[setup_.entity ? 0 : ancestor_shard(shard, shards, earlier)];
       auto& child = lanes_.emplace_back(setup_.concurrency, setup_.attempts_max);
@@ -517,11 +434,7 @@ private:
     drain_ = drain_stage::finishing;
     leases_.drain();
     drain_alarm_ = run_delayed(within, [this] {
-      while (!calls_.empty()) {
-        auto& window = calls_.begin()->second.of->window;
-        if (auto* open = close_call(calls_.begin()->first))
-          window.withdraw(*open);
-      }
+      attempts_.withdraw_all();
       serve_all();
     });
     serve_all();
@@ -534,7 +447,7 @@ private:
   }
 
   void quit_if_drained() {
-    if (ended_ || !calls_.empty())
+    if (ended_ || attempts_.has_open_calls())
       return;
     if (std::ranges::none_of(lanes_, [](const lane& one) { return one.epoch != 0 || one.claiming; })) {
       ended_ = true;
@@ -556,8 +469,7 @@ private:
   std::deque<lane> lanes_;
   std::list<std::deque<lane>> divided_;  ///< the lanes of each earlier number of shards
   worker_leases leases_{lanes_, setup_.holder};
-  std::map<std::uint64_t, call> calls_;  ///< numbered in the order of sending
-  std::uint64_t calls_sent_ = 0;
+  job_attempts attempts_{lanes_, setup_.handler_timeout, setup_.attempts_max};
   std::uint64_t start_after_max_ = UINT64_MAX;
   std::optional<std::uint32_t> shard_of_command_;  ///< of a wait, as its command has reported it
   caf::disposable search_alarm_;
