@@ -8,12 +8,12 @@
 #include "actors/hash.hpp"
 #include "actors/limits.hpp"
 #include "actors/machine_extensions.hpp"
-#include "actors/shard_aware.hpp"
+#include "actors/program_features.hpp"
 #include "runtime/access/change_identity.hpp"
 #include "runtime/effects/effect_rows.hpp"
 #include "runtime/members/epoch_record.hpp"
-#include "runtime/members/member_features.hpp"
 #include "runtime/replica/command_runner.hpp"
+#include "runtime/replica/record_hooks.hpp"
 #include "runtime/replicated/requested_message.hpp"
 #include "runtime/shards/cut_state.hpp"
 #include "runtime/shards/drain_cancellation.hpp"
@@ -49,20 +49,6 @@ outcome refusal_after_end(const command_id& id, const wire::Epoch& record) {
                                     : "the keyspace has been dropped; the command was not executed"}};
 }
 
-/// Has the default hooks, which refuse a split.
-struct unaware_of_shards final : shard_aware {
-  void run_in_shard(std::uint32_t) override {}
-};
-
-/// Never empty, and ASCII, since a record with invalid UTF-8 could not be read again.
-std::string recorded_refusal(std::string_view message) {
-  constexpr std::size_t bytes_max = 1'024;
-  std::string text{message.empty() ? "its state machine has refused" : message.substr(0, bytes_max)};
-  std::ranges::replace_if(
-      text, [](unsigned char c) { return c < ' ' || c > '~'; }, '?');
-  return text;
-}
-
 bool is_for_actors(const state_machine& machine, const command_view& c) {
   return machine_extensions::of(machine).needs_time(c);
 }
@@ -77,20 +63,6 @@ payload joined_bodies(const commands_run& run) {
     if (answer.body.size() <= joined_body_bytes_max)
       all += answer.body;
   return payload{std::move(all)};
-}
-
-/// Enables the program features that all members have. Stops a node that lacks one, which may be an observer
-/// or a member that went back to an older program.
-void enable_common_features(const state_machine& machine, const wire::Epoch& record, machine_state& state) {
-  const auto* hooks = program_features::of(machine);
-  if (hooks == nullptr || record.level() < program_features_level)
-    return;
-  const auto common = common_features(record);
-  if (common.empty())
-    return;
-  hooks->enable(common, state);
-  if (const auto missing = hooks->check_enabled(state))
-    fatal_storage_error(missing->message);
 }
 
 }  // namespace
@@ -224,29 +196,7 @@ struct executor::open_batch {
 };
 
 void executor::run_split_step(open_batch& batch, const command_view& c, wire::Split& split) {
-  static const unaware_of_shards fallback;
-  const auto* own = dynamic_cast<const shard_aware*>(&machine_);
-  const shard_aware& hooks = own != nullptr ? *own : fallback;
-  if (split.prepared()) {
-    wire::Change change;
-    const auto is_forced = change.ParseFromString(std::string{c.body}) && change.force_split();
-    // The text of an exception may differ between builds, and the record must not.
-    status refusal = failure{errc::invalid_command, "its state machine threw an exception in prepare_split"};
-    if (batch.runner.run_hook(batch.fresh, record_.level(), [&](machine_state& state) {
-          auto obstacle = is_forced ? std::nullopt : hooks.check_clients_for_split(state);
-          refusal = obstacle ? std::move(obstacle) : hooks.prepare_split(state);
-          return !refusal;
-        }))
-      return;
-    split.set_prepared(false);
-    split.set_refusal(recorded_refusal(refusal ? refusal->message : ""));
-  }
-  // Also after a refusal, because only a prepared record is ever cancelled.
-  if (record_.split().prepared())
-    static_cast<void>(batch.runner.run_hook(batch.fresh, record_.level(), [&](machine_state& state) {
-      hooks.cancel_split(state);
-      return true;
-    }));
+  run_split_hooks(machine_, batch.runner, batch.fresh, record_, c.body, split);
 }
 
 outcome executor::change_cluster(open_batch& batch, const command_view& c) {
