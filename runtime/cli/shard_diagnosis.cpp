@@ -4,6 +4,7 @@
 #include "actors/wording.hpp"
 #include "runtime/cli/keyspace_info.hpp"
 #include "runtime/cli/split_diagnosis.hpp"
+#include "runtime/shards/wait_text.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -263,15 +264,14 @@ private:
   void check_moves(const keyspace_info& keyspace) {
     std::map<std::string, shard_numbers> by_cause;
     for (const auto& shard : keyspace.shards) {
-      const auto is_waiting = shard.why.find("waiting for") != std::string::npos;
       const auto is_reported_elsewhere = shard.is_splitting() || shard.why.starts_with("the replica on");
       if (survives(shard, 0) && (shard.is_moving() || !shard.why.empty()) &&
-          (is_waiting || !is_reported_elsewhere))
+          (names_wait(shard.why) || !is_reported_elsewhere))
         by_cause[shard.why.empty() ? shard.state() : shard.why].push_back(shard.shard);
     }
     for (const auto& [why, shards] : by_cause)
       // Only these causes need an operator: they name a node or disk space that is missing.
-      if (why.find("waiting for") != std::string::npos && !why.ends_with("a plan"))
+      if (names_wait(why) && !why.ends_with(awaited_plan))
         fail("shard_move", "", "a move is blocked in " + shards_text(shards, keyspace_) + ": " + why,
              "Start the node that it waits for or free its disk, or add a node with votes = false and "
              "--join.");

@@ -3,6 +3,7 @@
 
 #include "actors/wording.hpp"
 #include "runtime/shards/shard_room.hpp"
+#include "runtime/shards/wait_text.hpp"
 
 #include <algorithm>
 
@@ -82,7 +83,7 @@ std::string capacity_status::why_shard_waits(const shards::Shard& row) const {
   }
   if (causes.empty())
     return {};
-  return (stopped ? "waiting for room there or on another node: " : "") + listed(causes);
+  return (stopped ? waiting_for("room there or on another node: ") : "") + listed(causes);
 }
 
 std::string capacity_status::why_cannot_double(const keyspace_entry& keyspace, bool with_parents) const {

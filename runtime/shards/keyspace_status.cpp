@@ -7,6 +7,7 @@
 #include "runtime/shards/map_split.hpp"
 #include "runtime/shards/shard_ancestry.hpp"
 #include "runtime/shards/shard_room.hpp"
+#include "runtime/shards/wait_text.hpp"
 
 #include <algorithm>
 
@@ -50,7 +51,7 @@ public:
     out.why = obstacle();
     out.stable = out.why.empty();
     if (!out.available && !row_.lost())
-      out.why = "no majority of its members is reachable; waiting for " + listed(silent);
+      out.why = "no majority of its members is reachable; " + waiting_for(listed(silent));
     if (row_.upload() != 0) {
       out.available = false;
       out.why.insert(0, "being restored: ");
@@ -70,12 +71,12 @@ public:
     if (!is_stable(row_))
       return move_obstacle();
     if (const auto leaving = targets([&](node_id id) { return is_leaving(id); }); !leaving.empty())
-      return "waiting for a node that can take over from " + listed(leaving);
+      return waiting_for("a node that can take over from " + listed(leaving));
     const auto have = static_cast<std::uint32_t>(row_.target_size());
     if (have == replicas_)
       return row_.pruning() ? "splitting: it erases the keys of its sibling" : "";
-    return "it has " + std::to_string(have) + " of " + std::to_string(replicas_) + " replicas; waiting for " +
-           (have < replicas_ ? "a node that can take one" : "a plan");
+    return "it has " + std::to_string(have) + " of " + std::to_string(replicas_) + " replicas; " +
+           waiting_for(have < replicas_ ? "a node that can take one" : awaited_plan);
   }
 
 private:
@@ -101,10 +102,10 @@ private:
   [[nodiscard]] std::string move_obstacle() const {
     if (const auto names = targets([&](node_id id) { return !is_member(id) && is_silent(id); });
         !names.empty())
-      return "waiting for " + listed(names) + " to become reachable";
+      return waiting_for(listed(names) + " to become reachable");
     if (const auto names = targets([&](node_id id) { return !is_member(id) && map_.is_full(id); });
         !names.empty())
-      return "waiting for disk space on " + listed(names);
+      return waiting_for("disk space on " + listed(names));
     if (const auto names = targets([&](node_id id) { return !is_member(id); }); !names.empty())
       return "copying to " + listed(names);
     return "beginning a new epoch";
@@ -135,9 +136,9 @@ std::string why_unavailable(const shard_health& health) {
     return one.member && !can_vote(one.state) && one.state != replica_state::unreachable;
   });
   if (faults.empty())
-    return "no majority of its members is reachable; waiting for " + listed(silent);
+    return "no majority of its members is reachable; " + waiting_for(listed(silent));
   return "no majority of its members serves: " + faults +
-         (silent.empty() ? "" : "; waiting for " + listed(silent));
+         (silent.empty() ? "" : "; " + waiting_for(listed(silent)));
 }
 
 /// Corrects what the map says about a shard by what its replicas report.
@@ -160,7 +161,7 @@ void apply_health(shard_placement& out, const shards::Shard& row, shard_health h
     out.why += (out.why.empty() ? "" : "; ") + faults;
   else if (!is_stable(row) && !row.dropping() && !restoring &&
            2 * silent_targets.size() >= out.target.size() && !silent_targets.empty())
-    out.why = "waiting for " + listed(silent_targets) + " to become reachable";
+    out.why = waiting_for(listed(silent_targets) + " to become reachable");
   out.stable = out.stable && faults.empty();
   out.available = health.available;
   out.health = std::move(health);
