@@ -303,6 +303,21 @@ class ScriptedNode(unittest.TestCase):
             ("warnings", "safe_to_stop", "n2 is not safe to stop: shard 2 of users would have no majority"),
             ("warnings", "safe_to_stop", "n3 is not safe to stop: shard 2 of users would have no majority")])
 
+    def test_doctor_reports_a_blocked_move_of_a_pruning_shard(self):
+        blocked = "waiting for a node that can take over from n1"
+        users = placement(("n1", "n1", "splitting: it erases the keys of its sibling"), ("n1", "n1", blocked))
+        for shard in users["shards"]:
+            shard["pruning"] = True
+        view = {"node": "n1", "disk": "1", "founded": True, "log": {}, "storage": {}, "shards": [],
+                "members": [{"name": "n1", "disk": "1", "reachable": True}]}
+        pages = view, {}, b"", {"keyspaces": [users]}, {}
+        with scripted_server(*(response(200, page) for page in pages)) as (address, _):
+            code, output = self.run_at(address, "--json", "doctor")
+        self.assertEqual(code, 1)
+        found = [(kind, one["message"]) for kind in ("problems", "warnings")
+                 for one in json.loads(output)[kind] if one["check"] == "shard_move"]
+        self.assertEqual(found, [("problems", f"a move is blocked in shard 1 of users: {blocked}")])
+
 
 class ChangingCluster(CommandLine, unittest.TestCase):
     def wait_for_problems(self, *expected):
