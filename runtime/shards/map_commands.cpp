@@ -217,8 +217,12 @@ void apply_report(map_editor& editor, const shards::Report& report) {
   if (!before || (before->lost() && before->target().empty()))
     return;
   // An earlier plan's epoch may already be sealed by the current plan, whose nodes must stay holders.
-  if (report.plan() == before->plan() && !is_stable(*before))
-    finish_reported_plan(editor, *before, report.epoch());
+  if (report.plan() == before->plan() && !is_stable(*before)) {
+    auto row = *before;
+    // Earlier releases store both changes in one write, and the state hash covers each write.
+    row.set_ended(row.ended() || (report.ended() && row.dropping() && !is_parent(row)));
+    finish_reported_plan(editor, std::move(row), report.epoch());
+  }
   apply_split_report(editor, report);
   if (!report.ended() || before->ended())
     return;
@@ -227,9 +231,11 @@ void apply_report(map_editor& editor, const shards::Report& report) {
   const auto sealed = is_parent(row) && !row.lost() && report.first_child() == row.first_child();
   if (!sealed && !row.dropping())
     return;
-  row.set_ended(true);
-  editor.put(row);
-  update_relatives(editor, row, report.first_child());
+  if (!row.ended()) {
+    row.set_ended(true);
+    editor.put(row);
+    update_relatives(editor, row, report.first_child());
+  }
   if (row.dropping() &&
       std::ranges::all_of(groups_of_keyspace(editor.map(), row.keyspace()), &shards::Shard::ended))
     editor.erase(row.keyspace());

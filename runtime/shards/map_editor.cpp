@@ -8,6 +8,7 @@
 #include "runtime/shards/shard_ancestry.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace quorate {
 
@@ -219,8 +220,7 @@ void map_editor::put(const shards::Keyspace& settings) {
 }
 
 void map_editor::put_without_rows(const shards::Keyspace& settings) {
-  erase_rows(map_.rows_, settings.name());
-  map_.keyspaces_.at(settings.name()).shards.clear();
+  erase_shards(settings.name());
   put(settings);
 }
 
@@ -262,17 +262,18 @@ void map_editor::erase_parent(group_id group) {
   std::erase_if(map_.parents_, [&](const shard_row& row) { return row->group() == group.value; });
 }
 
-void map_editor::erase_rows(std::vector<shard_row>& list, const std::string& keyspace) {
-  const auto belongs = [&](const shard_row& row) { return row->keyspace() == keyspace; };
-  for (const auto& row : list)
-    if (belongs(row))
-      writes_.erase(map_keys::of(map_keys::row, group_id{row->group()}));
-  std::erase_if(list, belongs);
+void map_editor::erase_shards(const std::string& keyspace) {
+  // By shard number, as in earlier releases: the state hash depends on the order.
+  for (const auto& row : std::exchange(map_.keyspaces_.at(keyspace).shards, {}))
+    writes_.erase(map_keys::of(map_keys::row, group_id{row->group()}));
+  std::erase_if(map_.rows_, [&](const shard_row& row) { return row->keyspace() == keyspace; });
 }
 
 void map_editor::erase(const std::string& keyspace) {
-  erase_rows(map_.rows_, keyspace);
-  erase_rows(map_.parents_, keyspace);
+  erase_shards(keyspace);
+  for (const auto& parent : std::vector{map_.parents_})
+    if (parent->keyspace() == keyspace)
+      erase_parent(group_id{parent->group()});
   writes_.erase(map_keys::of(map_keys::keyspace, keyspace));
   map_.keyspaces_.erase(map_.keyspaces_.find(keyspace));
   // Members update it only while there are keyspaces.

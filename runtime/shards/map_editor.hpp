@@ -83,7 +83,7 @@ public:
   [[nodiscard]] shared_map finish(store_batch& writes) &&;
 
 private:
-  void erase_rows(std::vector<shard_row>& list, const std::string& keyspace);
+  void erase_shards(const std::string& keyspace);
   [[nodiscard]] shard_map::past& edit_past();
 
   shard_map map_;
