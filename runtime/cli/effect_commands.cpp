@@ -6,6 +6,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include <algorithm>
 #include <span>
 
 namespace quorate::cli {
@@ -15,6 +16,7 @@ namespace {
 struct effect_column {
   const char* title;
   std::string_view field;
+  bool optional = false;  ///< shown only if an entry has a value
 };
 
 /// Returns the objects of a keyspace's shards, or the one of group 0.
@@ -41,6 +43,11 @@ std::string effect_cell(const nlohmann::json& object, std::string_view field) {
 table effect_table(std::span<const effect_column> columns, const std::vector<nlohmann::json>& entries) {
   table rows(entries.size() + 1);
   for (const auto& column : columns) {
+    const auto is_blank = [&](const nlohmann::json& entry) {
+      return effect_cell(entry, column.field) == "-";
+    };
+    if (column.optional && std::ranges::all_of(entries, is_blank))
+      continue;
     rows.front().emplace_back(column.title);
     for (std::size_t i = 0; i < entries.size(); ++i)
       rows[i + 1].push_back(effect_cell(entries[i], column.field));
@@ -168,7 +175,7 @@ int run_list_dead_letters(const invocation& args) {
                                                          {"MESSAGE", "message"},
                                                          {"TIMER", "timer"},
                                                          {"REASON", "reason"},
-                                                         {"CONSUMER", "consumer"}});
+                                                         {"CONSUMER", "consumer", true}});
   return list_effects_in(args, "dead_letters", columns);
 }
 

@@ -179,6 +179,7 @@ class TimerTest(unittest.TestCase):
             listed = cluster.cli("actor", "dead-letters").stdout.decode()
             self.assertIn("bank.Deposit\t-\tThe account would be overdrawn.", listed)
             self.assertNotIn("\x1b", listed)
+            self.assertTrue(listed.splitlines()[0].endswith("REASON"), listed)
             backlog = cluster.cli("actor", "backlog", "--keyspace=orders").stdout.decode()
             self.assertIn("2\t0\t0\t0\t0\tfalse", backlog.splitlines())
             n1.ok("PUT", "/access/roles/all", {"grants": [{"verbs": ["read", "write"], "service": "actors"}]})
