@@ -87,6 +87,7 @@ private:
     bool router_waits = false;
     std::vector<describer> describers = {};
     time_point refetch_from = distant_past;
+    bool wants_id = false;  ///< the known routes lack the keyspace's ID, and a node has connected since
     std::vector<node_address> nodes = {};
   };
 

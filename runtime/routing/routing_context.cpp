@@ -40,6 +40,10 @@ void node_observations::add_response_time(duration took, time_point now) {
   usual = std::min(usual + (took - usual) / (took > usual ? 4 : 16), node_timeout_max / 4);
 }
 
+routed_stream::routed_stream(feed_subscribe asked) : request(std::move(asked)) {
+  add_credits(std::max<std::size_t>(request.credits, 1));
+}
+
 void routed_stream::add_credits(std::size_t bytes) {
   constexpr std::int64_t most = std::int64_t{1} << 40;
   credits = std::min(credits + static_cast<std::int64_t>(std::min<std::size_t>(bytes, most)), most);

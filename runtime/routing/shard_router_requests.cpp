@@ -73,9 +73,7 @@ void shard_router::submit(client_request request, time_point now) {
 void shard_router::subscribe(feed_subscribe request, time_point now) {
   if (streams_.contains(request.id))
     return;
-  routed_stream stream{std::move(request)};
-  stream.add_credits(std::max<std::size_t>(stream.request.credits, 1));
-  route_stream(std::move(stream), now);
+  route_stream(std::move(request), now);
 }
 
 void shard_router::route_stream(routed_stream stream, time_point now) {
@@ -205,7 +203,7 @@ void shard_router::dispatch_stream(routed_request& r, const keyspace_routes& rou
   auto* waiting = waiting_stream(r.request.id);
   if (waiting == nullptr)
     return;
-  if (waiting->told && waiting->keyspace_id != routes.id) {
+  if (waiting->told && waiting->keyspace_id != 0 && waiting->keyspace_id != routes.id) {
     reject(r, errc::compacted, payload{why_replaced(routes.name).message});
     return;
   }

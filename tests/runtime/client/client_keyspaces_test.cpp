@@ -48,6 +48,33 @@ TEST_CASE("a client dials a shard's holders, and fetches the routes again after 
   CHECK(again.second.list.at(0).queries.size() == 1);
 }
 
+TEST_CASE("a client asks for a keyspace's missing ID when a node returns, until it gets a response") {
+  client_keyspaces keyspaces{{.client = 1, .limits = {}}};
+  keyspace_routes routes{"users", "m", 0, 1, false, {{group_id{1}, 1, {node_id{1}}, 1}}};
+  const auto answer_lookup = [&](errc code, time_point now) {
+    const auto lookups = keyspaces.take(now).lookups;
+    REQUIRE(lookups.size() == 1);
+    keyspaces.on({1, lookups.front().second.id, code, {}, routes, {}}, now);
+    return keyspaces.take(now).described;
+  };
+  const auto reconnect = [&](time_point now) {
+    keyspaces.lost(0, now);
+    keyspaces.connected(0, node_id{1}, true, now);
+  };
+  keyspaces.connected(0, node_id{1}, true, 0s);
+  keyspaces.describe(
+      "users", [](const keyspace_description&) {}, 0s);
+  CHECK(answer_lookup(errc::ok, 0s).at(0).second.id == 0);
+  CHECK(keyspaces.take(10s).lookups.empty());
+
+  routes.id = 5;
+  reconnect(20s);
+  CHECK(answer_lookup(errc::no_quorum, 20s).empty());
+  CHECK(answer_lookup(errc::ok, 30s).at(0).second.id == 5);
+  reconnect(40s);
+  CHECK(keyspaces.take(40s).lookups.empty());
+}
+
 TEST_CASE("a keyspace write gets unknown_outcome only after the earlier writes have their responses") {
   const group_id group{1};
   const std::vector<node_id> holders{node_id{1}, node_id{2}, node_id{3}};

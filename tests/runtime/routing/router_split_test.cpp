@@ -303,6 +303,19 @@ TEST_CASE("a stream of a key continues in the child behind its last row, with it
   CHECK(r.turn() == "row 5");
 }
 
+TEST_CASE("a stream that began before the nodes sent keyspace IDs continues in the child") {
+  auto without_id = routes_with(1);
+  without_id.id = 0;
+  splitting_router r{without_id};
+  r.core.subscribe(stream_of_key(), r.now);
+  REQUIRE(r.turn() == "g1 from 3");
+  r.send_rows(1, {3, 4});
+  REQUIRE(r.turn() == "row 3, row 4");
+  r.core.update(routes_with(1));
+  r.core.update(routes_with(2, 2));
+  CHECK(r.turn() == "g3 from 4");
+}
+
 TEST_CASE("a stream of a whole shard ends with the new count") {
   splitting_router r{routes_with(1)};
   r.core.subscribe(stream_from(1, 3), r.now);
