@@ -5,6 +5,7 @@
 #include "actors/machine_extensions.hpp"
 #include "runtime/effects/effect_tables.hpp"
 #include "runtime/effects/service_rows.hpp"
+#include "runtime/effects/workflow_requests.hpp"
 #include "runtime/replicated/actor_features.hpp"
 #include "runtime/shards/keyspace_messages.hpp"
 
@@ -162,13 +163,18 @@ void effects_driver::carry_letters(const store_view& rows, std::span<const membe
     return courier_.stop();
   }
   const auto send_to = [&](const std::string& keyspace, std::uint32_t shard, effect_wire::Request request) {
+    const auto require = [&](std::string_view name, std::uint32_t version) {
+      auto& required = *request.add_versions();
+      required.set_name(std::string{name});
+      required.set_version(version);
+    };
     // Of all actors, because the target may pass a message's content on to a third.
     for (const auto& actor : setup_.versioned_actors)
-      if (const auto version = actor_features::version_of(rows, actor); version > 1) {
-        auto& required = *request.add_versions();
-        required.set_name(actor);
-        required.set_version(version);
-      }
+      if (const auto version = actor_features::version_of(rows, actor); version > 1)
+        require(actor, version);
+    // A shard may lag behind in its level, and a replica of an older release would execute a question as a message.
+    if (std::ranges::any_of(request.deliver().letters(), &effect_wire::Letter::has_ask))
+      require(required_level_name, workflows_level);
     return send({keyspace, shard_selector::scope::shard, shard}, std::move(request), out);
   };
   out.again_at = std::min(out.again_at, courier_.deliver(rows, head_, send_to, now));

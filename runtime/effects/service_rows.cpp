@@ -48,13 +48,15 @@ std::shared_ptr<const store_view> with_query_caller(std::shared_ptr<const store_
   return std::make_shared<view_with_row>(std::move(state), effect_rows::query_caller, std::move(name));
 }
 
-bool awaits_version(std::string_view command, const store_view& state) {
+bool awaits_version(std::string_view command, const store_view& state, std::uint32_t level) {
   const auto tag = static_cast<char>(actor_service) + std::string{effects_request_tag};
   effect_wire::RequiredVersions required;
   return command.starts_with(tag) &&
          required.ParseFromArray(command.data() + tag.size(),
                                  static_cast<int>(command.size() - tag.size())) &&
          std::ranges::any_of(required.versions(), [&](const auto& actor) {
+           if (actor.name() == required_level_name)
+             return level < actor.version();
            return actor_features::version_of(actor_service_rows{state}, actor.name()) < actor.version();
          });
 }

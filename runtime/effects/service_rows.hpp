@@ -39,9 +39,13 @@ private:
   const store_view& whole_;
 };
 
-/// Whether the command is a Deliver from a group that has enabled a later version of an actor than `state`, a replica's
-/// whole store. Versions only rise, so a command that passes this test also passes it where it is executed.
-[[nodiscard]] bool awaits_version(std::string_view command, const store_view& state);
+/// Among a Deliver's required versions, this name stands for the feature level. No actor has it, so releases that do not
+/// know it refuse the Deliver too.
+inline constexpr std::string_view required_level_name = "/level";
+
+/// Whether the command is a Deliver that needs a later version of an actor than `state`, a replica's whole store, or a
+/// higher `level`. Both only rise, so a command that passes this test also passes it where it is executed.
+[[nodiscard]] bool awaits_version(std::string_view command, const store_view& state, std::uint32_t level);
 
 /// Returns `state`, a replica's whole store, with `time_ms` under effect_rows::query_time.
 [[nodiscard]] std::shared_ptr<const store_view> with_query_time(std::shared_ptr<const store_view> state,

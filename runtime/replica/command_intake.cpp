@@ -37,7 +37,7 @@ std::optional<outcome> outcome_on_arrival(const command& c, const replica_view& 
   if (c.kind == command_kind::node && (group.setup.shard || group.setup.seat.etcd_member.empty()) &&
       (level < actor_effects_level || !machine_extensions::of(*group.setup.machine).runs_actors()))
     return outcome{c.id, errc::not_spoken, payload{"this group runs no replicated actors"}};
-  if (c.kind == command_kind::node && awaits_version(c.body.view(), *group.setup.state))
+  if (c.kind == command_kind::node && awaits_version(c.body.view(), *group.setup.state, level))
     return outcome{c.id, errc::not_spoken, payload{"this group has not yet enabled the sender's version"}};
   if (c.kind != command_kind::machine && c.kind != command_kind::access && c.kind != command_kind::shard_map)
     return std::nullopt;

@@ -3,6 +3,7 @@
 #include "actors/probe_view.hpp"
 #include "runtime/effects/effect_tables.hpp"
 #include "runtime/effects/effects_driver.hpp"
+#include "runtime/effects/service_rows.hpp"
 #include "runtime/machines/actor_host.hpp"
 #include "runtime/machines/services.hpp"
 #include "runtime/replicated/handler_effects.hpp"
@@ -195,6 +196,27 @@ TEST_CASE("another member delivers a message that waits while later ones are ack
     tables.head().set_courier(1);
     tables.save();
     CHECK(second.step(whole, three_members(), 500ms, number * 100ms).requests.empty() == (number < 6));
+  }
+}
+
+TEST_CASE("a question is not proposed in a group below level 8, whose replicas may not know questions") {
+  for (const auto is_question : {false, true}) {
+    probe_view nothing;
+    batch_state whole{&nothing};
+    const auto of_machine = state_of_service(whole, static_cast<service_id>(store_keys::machine.front()));
+    const auto rows = state_of_service(*of_machine, actor_service);
+    effect_tables tables{*rows};
+    tables.head().set_source(1);
+    effect_wire::Letter letter;
+    letter.mutable_to()->set_actor("worker");
+    if (is_question)
+      letter.mutable_ask();
+    tables.post(letter, false);
+    tables.save();
+    effects_driver first{{node_id{1}}};
+    const auto deliver = first.step(whole, three_members(), 500ms, 1s).requests.at(0).body;
+    CHECK(awaits_version(deliver.view(), nothing, 7) == is_question);
+    CHECK(!awaits_version(deliver.view(), nothing, 8));
   }
 }
 
