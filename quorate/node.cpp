@@ -166,8 +166,12 @@ embedded_node::embedded_node(cluster_program program, caf::actor_system& system,
     guard_->stop_at_exit([this] {
       disconnect();
       // A failed node has stopped already, and its `on_failure` may be the caller of `exit`.
-      if (!node_->fatal_error())
-        node_->stop();
+      if (node_->fatal_error())
+        return;
+      // The exit does not wait for a long drain, and must not destroy static objects under a running node.
+      constexpr std::chrono::seconds drain_max{3};
+      node_->with_node([&](running_node& node) { node.drain_pools(drain_max); });
+      node_->stop();
     });
     return;
   }
@@ -195,7 +199,7 @@ embedded_node::~embedded_node() {
   }
   check_may_block();
   guard_->cancel_stop();
-  node_->with_node(&running_node::drain_pools);
+  node_->with_node([](running_node& node) { node.drain_pools(); });
   disconnect();
 }
 

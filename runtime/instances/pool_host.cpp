@@ -30,18 +30,21 @@ private:
   std::function<void(const caf::actor&)> on_worker_;
 };
 
-}  // namespace
-
-struct pool_host::own_system {
+/// Runs the instances of a program that has no actor system. It is never destroyed: the program may keep a context or a
+/// handle for as long as it likes, and the destructor would wait for stuck instances and for every thread that has used one.
+caf::actor_system& process_instance_system() {
   struct config : caf::actor_system_config {
     config() {
       set("caf.scheduler.policy", "sharing");
       // One handler that computes for long must leave a thread for the supervisor.
       set("caf.scheduler.max-threads", std::max(std::thread::hardware_concurrency(), 2U));
     }
-  } settings;
-  caf::actor_system system{settings};
-};
+  };
+  static auto* const system = new caf::actor_system{*new config};
+  return *system;
+}
+
+}  // namespace
 
 /// The roles, the supervisor and the instances may all outlive the host.
 struct pool_host::shared_state {
@@ -86,12 +89,9 @@ pool_host::pool_host(pool_host_setup setup)
     shared_->figures.routed.try_emplace(pool.name);
   if (std::ranges::none_of(setup_.roles.pools, &known_pool::is_hosted))
     return;
-  if (setup_.system == nullptr) {
-    own_system_ = std::make_unique<own_system>();
-    setup_.system = &own_system_->system;
-    // Instances may have spawned actors that never end.
-    setup_.system->await_actors_before_shutdown(false);
-  }
+  uses_process_system_ = setup_.system == nullptr;
+  if (uses_process_system_)
+    setup_.system = &process_instance_system();
   supervisor_setup own{setup_.roles.pools,
                        setup_.definitions,
                        setup_.node,
@@ -121,10 +121,10 @@ pool_host::pool_host(pool_host_setup setup)
 
 pool_host::~pool_host() {
   close();
-  if (!own_system_)
+  if (!uses_process_system_)
     return;
   // So that the instances' destructors run, unless one is stuck in a handler.
-  const auto& actors = own_system_->system.registry();
+  const auto& actors = setup_.system->registry();
   for (auto waits = 0; actors.running() > 0 && waits < 100; ++waits)
     std::this_thread::sleep_for(std::chrono::milliseconds{5});
 }
@@ -160,10 +160,10 @@ std::chrono::milliseconds pool_host::drain_time_max() const {
   return longest + drain_margin;
 }
 
-void pool_host::await_drain() {
+void pool_host::await_drain(std::chrono::milliseconds limit) {
   std::unique_lock lock{shared_->mutex};
   // A node without pools must not wait for roles that may hang.
-  shared_->changed.wait_for(lock, drain_time_max(),
+  shared_->changed.wait_for(lock, std::min(limit, drain_time_max()),
                             [this] { return shared_->is_drained || shared_->figures.routed.empty(); });
 }
 

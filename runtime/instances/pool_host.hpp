@@ -16,7 +16,7 @@ struct pool_host_setup {
   shared_pools definitions;
   pool_setup roles;  ///< its `pools`, `link_bytes`, `find_policy` and perhaps `lease_clock`
   std::string node;
-  /// Runs the instances, and outlives the host. Null: a system of the host's own.
+  /// Runs the instances, and outlives the host. Null: a system that lasts as long as the process.
   caf::actor_system* system = nullptr;
   bool has_threads = true;    ///< false under a deterministic scheduler
   std::string keyspace = {};  ///< the handle_options::keyspace of the instances' handles
@@ -44,8 +44,8 @@ public:
   [[nodiscard]] std::shared_ptr<const pool_setup> attach(pool_node_links links);
   /// A little more than the longest `drain` of a pool.
   [[nodiscard]] std::chrono::milliseconds drain_time_max() const;
-  /// Waits until the roles have drained, for at most that long.
-  void await_drain();
+  /// Waits until the roles have drained, for at most that long or `limit`.
+  void await_drain(std::chrono::milliseconds limit);
   [[nodiscard]] bool is_drained() const;
   /// Kills the instances without waiting for them, and closes their sessions. Call it before the node's actor system ends.
   void close();
@@ -60,10 +60,9 @@ public:
 
 private:
   struct shared_state;
-  struct own_system;
 
   pool_host_setup setup_;
-  std::unique_ptr<own_system> own_system_;
+  bool uses_process_system_ = false;
   std::shared_ptr<shared_state> shared_;
 };
 

@@ -125,7 +125,7 @@ public:
 
   status open();
   status start();
-  void drain_pools();
+  void drain_pools(std::chrono::milliseconds limit = std::chrono::milliseconds::max());
   void stop();
 
 private:
@@ -500,10 +500,10 @@ void running_node::assembly::request_restart(const char* reason) {
   hooks_.restart();
 }
 
-void running_node::assembly::drain_pools() {
+void running_node::assembly::drain_pools(std::chrono::milliseconds limit) {
   if (!std::exchange(has_drained_, true) && host_ && !failure_.is_set() && history_->fence().empty() &&
       host_->begin_pool_drain())
-    host_->pools()->await_drain();
+    host_->pools()->await_drain(limit);
 }
 
 void running_node::assembly::stop() {
@@ -566,8 +566,8 @@ status running_node::start() {
   return assembly_->start();
 }
 
-void running_node::drain_pools() {
-  assembly_->drain_pools();
+void running_node::drain_pools(std::chrono::milliseconds limit) {
+  assembly_->drain_pools(limit);
 }
 
 void running_node::stop() {

@@ -106,8 +106,9 @@ public:
   /// Opens the node unless `open` has, and starts serving. It does not wait for a quorum.
   /// Errors: bad_config, in_use, corrupt, io_failed, and shutting_down if `node_hooks::wait` gave up.
   [[nodiscard]] status start();
-  /// Finishes the calls of pools and hands singletons over, within about the longest `drain`. `stop` does this unless it was done.
-  void drain_pools();
+  /// Finishes the calls of pools and hands singletons over, within about the longest `drain` and at most `limit`. `stop` does this
+  /// unless it was done.
+  void drain_pools(std::chrono::milliseconds limit = std::chrono::milliseconds::max());
 
   /// Hands leadership over, completes requests in flight and ends all roles. Does nothing the second time.
   void stop();

@@ -33,6 +33,14 @@ TEST_CASE("a program with the usual type IDs ends cleanly while globals hold a n
   CHECK(outcome_of("exit-from-thread") == "1 exit:0");
 }
 
+TEST_CASE("an exit stops the node before static objects are destroyed, however long a pool may drain") {
+  CHECK(outcome_of("call-stays-open") == "1 2 stopped exit:0");
+}
+
+TEST_CASE("an instance's context can be used after run_process has returned") {
+  CHECK(outcome_of("keep-context") == "refused exit:0");
+}
+
 TEST_CASE("a node keeps its directory when the program changes its working directory") {
   CHECK(outcome_of("chdir") == "1 tables:1 2 exit:0");
 }

@@ -2,6 +2,7 @@
 // An application that holds an embedded node in a global, and numbers its types from CAF's first custom ID.
 // Usage: host_program SCENARIO PORT HTTP_PORT, in an empty directory. tests/api/host_program_test.cpp runs it.
 #include "quorate/node.hpp"
+#include "quorate/process.hpp"
 #include "quorate/remote_cluster.hpp"
 #include "quorate/replicate.hpp"
 
@@ -13,6 +14,8 @@
 
 #include <array>
 #include <csignal>
+#include <fstream>
+#include <future>
 #include <iostream>
 #include <thread>
 
@@ -39,6 +42,10 @@ struct counter {
     total.put(total.get_or() + add.amount);
     return total.get_or();
   }
+};
+
+struct adder {
+  using handle = caf::typed_actor<caf::result<std::int64_t>(host::Add)>;
 };
 
 // NOLINTBEGIN(cppcoreguidelines-avoid-non-const-global-variables): they are the subject of the test
@@ -97,6 +104,62 @@ void restart_beside_child() {
   report_end_of(child);
 }
 
+/// Returns with a call open that no drain can finish.
+void leave_call_open() {
+  static std::promise<void> called;
+  const auto never_respond = [](adder::handle::pointer self) -> adder::handle::behavior_type {
+    return {[self, held = std::make_shared<caf::typed_response_promise<std::int64_t>>()](const host::Add&) {
+      called.set_value();
+      return *held = self->make_response_promise<std::int64_t>();
+    }};
+  };
+  node = nullptr;
+  node = std::make_unique<quorate::embedded_node>(
+      *actors, spec, quorate::node_options{.name = "n1", .data_dir = "data/", .handles = {.timeout = 60s}},
+      quorate::replicate<counter, host::Add>("counter"),
+      quorate::make_pool<adder>("adder", never_respond, {.drain = 1h}));
+  // A client's call, because the exit ends the node's own sessions first.
+  client = std::make_unique<quorate::remote_cluster>(
+      *actors, quorate::remote_options{.nodes = "127.0.0.1:" + std::to_string(spec.nodes[0].port),
+                                       .cluster = spec.name});
+  caf::anon_send(client->pool<adder>("adder", 120s), host::Add{1});
+  called.get_future().wait();
+  static const struct witness {
+    ~witness() {
+      const auto port = "/dev/tcp/127.0.0.1/" + std::to_string(spec.nodes[0].http_port);
+      // NOLINTNEXTLINE(cert-env33-c,concurrency-mt-unsafe)
+      std::cout << (std::system(("bash -c ': <" + port + "' 2>/dev/null").c_str()) == 0 ? "serving "
+                                                                                        : "stopped ");
+    }
+  } at_exit;
+}
+
+/// Runs a node as `node_runtime` does, stops it, and then uses the context of one of its instances.
+int keep_context(const std::string& port, const std::string& http_port) {
+  quorate::begin_process();
+  std::ofstream{"node.conf"}
+      << R"(cluster { name = "host", nodes = [{ name = "n1", host = "127.0.0.1", port = )" << port
+      << R"(, http = "127.0.0.1:)" << http_port << R"(" }] })" << '\n';
+  static std::promise<quorate::instance_context> kept;
+  const auto keep = [](const quorate::instance_context& context) -> adder::handle::behavior_type {
+    static_cast<void>(context.cluster().pool<adder>("adder"));
+    kept.set_value(context);
+    ::kill(::getpid(), SIGTERM);
+    return {[](const host::Add& add) { return add.amount; }};
+  };
+  quorate::program_parts parts;
+  parts.pools = {quorate::make_pool<adder>("adder", keep)};
+  std::array<std::string, 5> words{"host_program", "--config-file=node.conf", "--node=n1", "--data-dir=data",
+                                   "--log-file=node.log"};
+  std::array<char*, 6> arguments{};
+  std::ranges::transform(words, arguments.begin(), [](std::string& word) { return word.data(); });
+  const auto code = quorate::run_process(words.size(), arguments.data(), std::move(parts));
+  const auto context = kept.get_future().get();
+  const auto sum = context.cluster().call(context.cluster().pool<adder>("adder"), host::Add{1});
+  std::cout << (sum ? "answered " : "refused ");
+  return code;
+}
+
 void run(std::string_view scenario) {
   if (scenario == "client") {
     client = std::make_unique<quorate::remote_cluster>(
@@ -129,6 +192,8 @@ void run(std::string_view scenario) {
         std::cout << std::string_view{error.what()}.substr(0, 32) << ' ';
       }
     }));
+  } else if (scenario == "call-stays-open") {
+    leave_call_open();
   } else if (scenario == "child-stays") {
     restart_beside_child();
   }
@@ -140,6 +205,8 @@ int main(int argc, char** argv) try {
   if (argc != 4)
     return 2;
   caf::init_global_meta_objects<caf::id_block::host>();
+  if (std::string_view{argv[1]} == "keep-context")
+    return keep_context(argv[2], argv[3]);
   config.set("caf.scheduler.policy", "sharing");
   actors = std::make_unique<caf::actor_system>(config);
   spec.name = "host";
