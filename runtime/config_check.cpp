@@ -7,11 +7,9 @@
 #include "runtime/command_line.hpp"
 #include "runtime/server/address_checks.hpp"
 #include "runtime/server/node_boot.hpp"
-#include "runtime/server/node_tls.hpp"
 
-#include <unistd.h>
-
-#include <cerrno>
+#include <algorithm>
+#include <filesystem>
 
 namespace quorate {
 
@@ -29,8 +27,11 @@ std::vector<std::string> nodes_with_keys_here(const cluster_spec& spec) {
         if (tls->identity() == std::string{node_prefix} + node.name)
           names.push_back(node.name);
   } else {
+    // A link to a missing file counts, so that it is reported.
+    std::error_code ignored;
     for (const auto& node : spec.nodes)
-      if (::access(tls_files_of(spec, node.name).key.c_str(), F_OK) == 0 || errno != ENOENT)
+      if (std::filesystem::symlink_status(tls_files_of(spec, node.name).key, ignored).type() !=
+          std::filesystem::file_type::not_found)
         names.push_back(node.name);
   }
   if (names.empty())
@@ -45,18 +46,40 @@ status check_all_nodes(const cluster_spec& spec) {
   return std::nullopt;
 }
 
+status check_expiries(const tls_context& tls, const std::string& owner, node_logger& log) {
+  const auto now = std::time(nullptr);
+  for (const auto& one : tls.expiries()) {
+    const auto line = owner + ": " + one.warning(now);
+    if (one.disables_node(now))
+      return failure{errc::bad_config, line};
+    if (one.needs_warning(now))
+      log.write(severity::warning, "node", line);
+  }
+  return std::nullopt;
+}
+
+std::variant<std::string, failure> check_files(std::span<const tls_files> all, node_logger& log) {
+  std::vector<std::string> paths;
+  for (const auto& files : all) {
+    std::shared_ptr<tls_context> tls;
+    auto failed = take_value(tls_context::load(files, {}), tls);
+    if (!failed)
+      failed = check_expiries(*tls, files.certificate, log);
+    if (failed)
+      return failure{errc::bad_config, failed->message};
+    if (std::ranges::count(paths, files.certificate) == 0)
+      paths.push_back(files.certificate);
+  }
+  return "the configuration is valid, and so are the certificates in " + listed(paths);
+}
+
 status check_certificates(const cluster_spec& spec, const std::string& node, node_logger& log) {
   std::shared_ptr<tls_context> tls;
   if (auto failed = take_value(tls_context_of(spec, node), tls))
     return failed;
   ENSURE(tls != nullptr, "certificates are checked without cluster.tls");
-  const auto now = std::time(nullptr);
-  for (const auto& one : tls->expiries()) {
-    if (one.disables_node(now))
-      return failure{errc::bad_config, one.warning(now)};
-    if (one.needs_warning(now))
-      log.write(severity::warning, "node", one.warning(now));
-  }
+  if (auto failed = check_expiries(*tls, node, log))
+    return failed;
   check_advertised_hosts(spec, *spec.find(node), tls.get(), log);
   return std::nullopt;
 }
@@ -64,18 +87,25 @@ status check_certificates(const cluster_spec& spec, const std::string& node, nod
 }  // namespace
 
 std::variant<std::string, failure> check_config(const cluster_spec& spec, const std::string& node,
-                                                node_logger& log) {
+                                                std::span<const tls_files> of_flags, node_logger& log) {
   for (const auto& warning : spec.warnings)
     log.write(severity::warning, "node", warning);
   if (auto failed = node.empty() ? check_all_nodes(spec) : check_node(spec, node))
     return *failed;
+  if (!of_flags.empty())
+    return check_files(of_flags, log);
   if (spec.tls.ca.empty())
     return "the configuration is valid; it uses no certificates";
   const auto names = node.empty() ? nodes_with_keys_here(spec) : std::vector{node};
   for (const auto& name : names)
     if (const auto failed = check_certificates(spec, name, log))
       return failure{errc::bad_config, failed->message};
-  return "the configuration is valid, and so are the certificates of " + listed(names);
+  std::vector<std::string> skipped;
+  for (const auto& one : spec.nodes)
+    if (node.empty() && std::ranges::count(names, one.name) == 0)
+      skipped.push_back(one.name);
+  return "the configuration is valid, and so are the certificates of " + listed(names) +
+         (skipped.empty() ? "" : "; this machine has no key of " + listed(skipped));
 }
 
 }  // namespace quorate

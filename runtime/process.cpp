@@ -258,14 +258,20 @@ std::optional<int> run_once(const running_node_setup& setup) {
   return std::nullopt;
 }
 
+status check_forced_node(const options& opts, const cluster_spec& spec) {
+  if (opts.forced_node.empty() || spec.find(opts.forced_node) != nullptr)
+    return std::nullopt;
+  return failure{errc::bad_config,
+                 "--force-new-epoch-once: the config file has no node " + quorate::quoted(opts.forced_node)};
+}
+
 /// Finds out whether --force-new-epoch-once names this node and its epoch. The recovery raises the epoch, so later starts skip it.
 status read_forced_epoch(const options& opts, running_node_setup& setup) {
   const std::string option = "--force-new-epoch-once: ";
   if (opts.forced_node.empty())
     return std::nullopt;
-  if (setup.spec.find(opts.forced_node) == nullptr)
-    return failure{errc::bad_config,
-                   option + "the config file has no node " + quorate::quoted(opts.forced_node)};
+  if (auto failed = check_forced_node(opts, setup.spec))
+    return failed;
   setup.force_once = opts.forced_node + ":" + std::to_string(opts.forced_epoch);
   if (opts.forced_node != opts.node)
     return std::nullopt;
@@ -348,7 +354,9 @@ status settle_machine(cluster_spec& spec) {
                                    "remove that key from the config file");
 }
 
-int only_check(const options& opts, cluster_spec& spec) {
+int only_check(const options& opts, cluster_spec& spec, std::span<const tls_files> of_flags = {}) {
+  if (const auto failed = check_forced_node(opts, spec))
+    return fail(*failed);
   if (const auto failed = settle_machine(spec))
     return fail(*failed);
   for (const auto& node : spec.nodes)
@@ -358,7 +366,7 @@ int only_check(const options& opts, cluster_spec& spec) {
   const auto warnings = callback_logger(log_level::warn, [](severity, const std::string& line) {
     std::fprintf(stderr, "warning: %s\n", line.substr(line.find(' ') + 1).c_str());
   });
-  const auto result = check_config(spec, opts.node, *warnings);
+  const auto result = check_config(spec, opts.node, of_flags, *warnings);
   if (const auto* failed = std::get_if<failure>(&result))
     return fail(*failed);
   return print_help({std::get<std::string>(result) + "\n"});
@@ -389,7 +397,14 @@ int run_as_etcd(std::span<const std::string> arguments) {
   if (const auto* failed = std::get_if<failure>(&prepared))
     return fail(*failed);
   auto& start = std::get<etcd_start>(prepared);
-  return check_and_run(start.process, start.spec, start.settings);
+  if (!start.process.only_checks)
+    return check_and_run(start.process, start.spec, start.settings);
+  std::vector<tls_files> of_flags;
+  // The start itself creates those of --auto-tls and --peer-auto-tls.
+  for (const auto& files : {start.settings->client_tls, start.settings->peer_tls})
+    if (files && !files->etcd->self_signed)
+      of_flags.push_back(*files);
+  return only_check(start.process, start.spec, of_flags);
 }
 
 int run_command(int argc, const char* const* argv) {

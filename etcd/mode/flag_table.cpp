@@ -66,6 +66,7 @@ constexpr flag known_flags[] = {
     {"log-format", used, "json", "json or console"},
     {"config-file", used, "", "a YAML file, which replaces etcd's other flags and variables"},
     {"quorate-config", used, "", "a file with further keys of Quorate's configuration"},
+    {"check-config", used, "false", "check the settings and certificates, and exit"},
     {"print-config", used, "false", "print the resulting settings and exit"},
     {"version", used, "false", "print the version and exit"},
     {"help", used, "false", "print this text and exit"},

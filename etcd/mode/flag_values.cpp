@@ -149,7 +149,7 @@ flag_values::flag_values(std::span<const std::string> arguments, std::span<const
   const auto path = text("config-file");
   std::vector<std::string> replaced;
   for (auto& [name, value] : std::exchange(values_, {}))
-    if (name == "print-config" || name == "quorate-config")
+    if (name == "check-config" || name == "print-config" || name == "quorate-config")
       values_.emplace(name, std::move(value));
     else if (name != "config-file")
       replaced.push_back("--" + name);

@@ -303,7 +303,7 @@ std::string describe(const flag_values& flags, const settings& resolved) {
   for (const auto& one : all_flags())
     if (one.handling == flag::treatment::used && !flags.text(one.name).empty())
       page[std::string{one.name}] = flags.text(one.name);
-  for (const auto* action : {"print-config", "version", "help"})
+  for (const auto* action : {"check-config", "print-config", "version", "help"})
     page.remove(action);
   page["data-dir"] = resolved.data_dir;
   page["advertise-client-urls"] = joined_urls(resolved.client_urls);

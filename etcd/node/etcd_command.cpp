@@ -25,6 +25,21 @@ status take_stored_name(etcd_mode::settings& resolved) {
   return std::nullopt;
 }
 
+/// Opens nothing in the data directory, which a running member may hold.
+etcd_start start_for_check(const etcd_mode::flag_values& flags, etcd_mode::settings resolved) {
+  std::error_code ignored;
+  const std::filesystem::path root = resolved.data_dir;
+  // A used directory has its own list of members.
+  if (!std::filesystem::exists(root / "member", ignored) &&
+      !std::filesystem::exists(root / "identity", ignored))
+    static_cast<void>(etcd_mode::plan_bootstrap(resolved));
+  auto spec = etcd_mode::spec_of(flags, resolved, registered_names());
+  options process;
+  process.node = resolved.name;
+  process.only_checks = true;
+  return {std::move(process), std::move(spec), std::make_shared<etcd_mode::settings>(std::move(resolved))};
+}
+
 std::variant<etcd_start, help_text, failure> start_from(const etcd_mode::flag_values& flags) {
   if (flags.is_on("help"))
     return help_text{etcd_mode::help_page()};
@@ -37,6 +52,8 @@ std::variant<etcd_start, help_text, failure> start_from(const etcd_mode::flag_va
     static_cast<void>(etcd_mode::spec_of(flags, resolved, registered_names()));
     return help_text{etcd_mode::describe(flags, resolved)};
   }
+  if (flags.is_on("check-config"))
+    return start_for_check(flags, std::move(resolved));
   if (auto failed = upgrade_etcd_directory(resolved))
     return std::move(*failed);
   const auto directory = data_directory::within_etcds(resolved.data_dir);

@@ -45,6 +45,8 @@ class CheckConfig(unittest.TestCase):
             misspelled = check(cluster, change=("protocol", "protokol"))
             self.assert_fault(misspelled, "check.conf:3:1: .*did you mean")
             self.assert_fault(check(cluster, "--node=n4"), "not in the cluster")
+            forced = check(cluster, "--node=n1", "--force-new-epoch-once=n4:1")
+            self.assert_fault(forced, "has no node .n4")
             http = f'"{cluster.nodes[2].address}"'
             open_port = (http, http + ', etcd = "0.0.0.0:2379"')
             self.assert_fault(check(cluster, change=open_port), "n3 would serve the etcd API")
@@ -54,15 +56,36 @@ class CheckConfig(unittest.TestCase):
         with Cluster() as cluster:
             certs = cluster.path / "certs"
             self.assert_valid(check(cluster), "n1, n2.* n3")
-            self.assert_valid(check(cluster, change=("{node}", "n2")), "of n2")
+            self.assert_valid(check(cluster, change=("{node}", "n2")), "of n2; .* no key of n1.* n3")
             self.assert_fault(check(cluster, "--node=n1", change=("{node}", "n2")), "is for node/n2")
             (certs / "n1.key").unlink()
-            self.assert_valid(check(cluster), "of n2.* n3")
+            self.assert_valid(check(cluster), "of n2.* n3; .* no key of n1")
+            (certs / "n1.key").symlink_to("missing.key")
+            self.assert_fault(check(cluster), "n1.key")
+            (certs / "n1.key").unlink()
             self.assert_fault(check(cluster, "--node=n1"), "n1.key")
             (certs / "n3.key").replace(certs / "n2.key")
             self.assert_fault(check(cluster), "n2.key")
             (certs / "n2.key").unlink()
             self.assert_fault(check(cluster), "n1.key")
+
+    def test_it_checks_the_flags_and_certificates_of_etcd_mode(self):
+        with Cluster() as cluster:
+            def check_flags(*flags):
+                command = [BUILD / "runtime/node_runtime", "etcd", "--check-config", "--data-dir=new", *flags]
+                return subprocess.run(command, cwd=cluster.path, capture_output=True, text=True,
+                                      timeout=TIMEOUT_SECONDS)
+
+            https = "--listen-client-urls=https://127.0.0.1:2379"
+            files = [https, "--cert-file=certs/n1.pem", "--key-file=certs/n1.key"]
+            self.assert_valid(check_flags(), "no certificates")
+            self.assert_valid(check_flags(*files), "n1.pem")
+            self.assertEqual(check_flags(https, "--auto-tls").returncode, 0)
+            self.assert_fault(check_flags(*files, "--key-file=certs/n2.key"), "n2.key")
+            self.assert_fault(check_flags(*files, "--trusted-ca-file=none.pem"), "none.pem")
+            self.assert_fault(check_flags(*files, "--cipher-suites=NOPE"), "NOPE")
+            self.assert_fault(check_flags("--initial-cluster=other=http://127.0.0.1:2380"), "initial-cluster")
+            self.assertFalse((cluster.path / "new").exists())
 
     def test_a_certificate_that_ends_soon_is_a_warning_and_later_a_fault(self):
         with Cluster(1) as cluster:
@@ -73,6 +96,6 @@ class CheckConfig(unittest.TestCase):
             clock.set(int(ends - time.time()) - 10 * DAY_SECONDS)
             result = check(cluster, environment=clock.variables)
             self.assertEqual(result.returncode, 0)
-            self.assertRegex(result.stderr, "^warning: .*expires")
+            self.assertRegex(result.stderr, "^warning: n1: .*expires")
             clock.set(int(ends - time.time()) + DAY_SECONDS)
             self.assert_fault(check(cluster, environment=clock.variables), "expired")
