@@ -81,20 +81,24 @@ void client_keyspaces::connected(std::size_t connection, node_id node, bool supp
   const auto first = connections_.empty();
   connections_[connection] = {node, supported};
   router_.set_hint(node, {supported}, now);
-  for (auto& [keyspace, state] : lookups_) {
-    if (first)
+  if (first)
+    for (auto& [keyspace, state] : lookups_)
       state.ask_at = now;
-    // Older releases do not send a keyspace's ID, and the node may have returned from an upgrade.
-    if (const auto* known = router_.find(keyspace); known != nullptr && known->id == 0) {
-      state.wants_id = true;
-      begin_lookup(state, now);
-    }
-  }
+  look_up_missing_ids(now);
 }
 
 void client_keyspaces::lost(std::size_t connection, time_point now) {
   if (const auto gone = connections_.extract(connection); gone && !connection_to(gone.mapped().node))
     router_.set_hint(gone.mapped().node, {false}, now);
+  look_up_missing_ids(now);
+}
+
+void client_keyspaces::look_up_missing_ids(time_point now) {
+  for (auto& [keyspace, state] : lookups_)
+    if (const auto* known = router_.find(keyspace); known != nullptr && known->id == 0) {
+      state.wants_id_until = now + setup_.limits.deadline;
+      begin_lookup(state, now);
+    }
 }
 
 std::set<std::string> client_keyspaces::addresses() const {
@@ -197,7 +201,7 @@ void client_keyspaces::continue_lookup(const std::string& keyspace, lookup& stat
     state.router_waits = false;
     router_.looked_up(keyspace, shard_router::lookup::failed, now);
   }
-  const auto awaited = state.router_waits || state.wants_id || !state.describers.empty();
+  const auto awaited = state.router_waits || state.wants_id_until > now || !state.describers.empty();
   if (!awaited && state.refetch_from <= now) {
     state.id = {};
     return;
@@ -256,7 +260,7 @@ void client_keyspaces::on(const routes_reply& reply, time_point now) {
 void client_keyspaces::finish_lookup(const std::string& keyspace, lookup& state,
                                      const keyspace_description& result, time_point now) {
   state.id = {};
-  state.wants_id = false;
+  state.wants_id_until = distant_past;
   effects_.described.emplace_back(keyspace, result);
   for (auto& waiting : std::exchange(state.describers, {}))
     effects_.descriptions.emplace_back(std::move(waiting.done), result);

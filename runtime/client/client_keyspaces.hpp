@@ -87,7 +87,7 @@ private:
     bool router_waits = false;
     std::vector<describer> describers = {};
     time_point refetch_from = distant_past;
-    bool wants_id = false;  ///< the known routes lack the keyspace's ID, and a node has connected since
+    time_point wants_id_until = distant_past;  ///< see `look_up_missing_ids`
     std::vector<node_address> nodes = {};
   };
 
@@ -98,6 +98,8 @@ private:
 
   void respond(token id, backend::response response);
   void collect(std::size_t responder, time_point now);
+  /// Nodes of older releases send no keyspace ID. Such a node leaves or is upgraded only when the connections change.
+  void look_up_missing_ids(time_point now);
   void begin_lookup(lookup& state, time_point now);
   void continue_lookup(const std::string& keyspace, lookup& state, time_point now);
   void finish_lookup(const std::string& keyspace, lookup& state, const keyspace_description& result,

@@ -48,7 +48,7 @@ TEST_CASE("a client dials a shard's holders, and fetches the routes again after 
   CHECK(again.second.list.at(0).queries.size() == 1);
 }
 
-TEST_CASE("a client asks for a keyspace's missing ID when a node returns, until it gets a response") {
+TEST_CASE("a client asks for a keyspace's missing ID when a node returns, and tries until its deadline") {
   client_keyspaces keyspaces{{.client = 1, .limits = {}}};
   keyspace_routes routes{"users", "m", 0, 1, false, {{group_id{1}, 1, {node_id{1}}, 1}}};
   const auto answer_lookup = [&](errc code, time_point now) {
@@ -67,12 +67,16 @@ TEST_CASE("a client asks for a keyspace's missing ID when a node returns, until 
   CHECK(answer_lookup(errc::ok, 0s).at(0).second.id == 0);
   CHECK(keyspaces.take(10s).lookups.empty());
 
-  routes.id = 5;
   reconnect(20s);
   CHECK(answer_lookup(errc::no_quorum, 20s).empty());
-  CHECK(answer_lookup(errc::ok, 30s).at(0).second.id == 5);
-  reconnect(40s);
-  CHECK(keyspaces.take(40s).lookups.empty());
+  CHECK(keyspaces.take(1h).lookups.empty());
+
+  routes.id = 5;
+  reconnect(2h);
+  CHECK(answer_lookup(errc::no_quorum, 2h).empty());
+  CHECK(answer_lookup(errc::ok, 2h + 1s).at(0).second.id == 5);
+  reconnect(3h);
+  CHECK(keyspaces.take(3h).lookups.empty());
 }
 
 TEST_CASE("a keyspace write gets unknown_outcome only after the earlier writes have their responses") {
