@@ -96,7 +96,7 @@ void courier::send_next(const store_view& rows, const target& to, lane& waiting,
     bytes += row->size();
     ++waiting.sent;
   }
-  if (waiting.sent == 0)
+  if (waiting.numbers.empty())
     return;
   waiting.request = send(to.first, to.second, std::move(request));
   waiting.send_at = now + reply_timeout;
@@ -139,6 +139,11 @@ void courier::on(const client_reply& reply, time_point now) {
   // IDs of requests can repeat after a restart of the replica, so the receipt itself must name these letters.
   if (last == sent_end || receipt.source() != waiting.source) {
     waiting.pause = std::clamp(2 * waiting.pause, deliver_pause_min, deliver_pause_max);
+    // A refusal has no receipt, and the letters may be for other shards. An empty Deliver asks for the number of shards.
+    if (waiting.sent == 0)
+      waiting.sent_max = SIZE_MAX;
+    else if (reply.code == errc::not_spoken && !to.first.empty() && !shards_.contains(to.first))
+      waiting.sent_max = 0;
   } else {
     const auto is_paced = paces_[to].hear(reply, now);
     const auto fitting = handler_pace::growth_max * (std::next(last) - waiting.numbers.begin());

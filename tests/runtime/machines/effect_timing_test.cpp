@@ -199,6 +199,39 @@ TEST_CASE("another member delivers a message that waits while later ones are ack
   }
 }
 
+TEST_CASE("a courier learns a keyspace's size from a shard that refuses its letters") {
+  probe_view nothing;
+  batch_state rows{&nothing};
+  effect_tables tables{rows};
+  tables.head().set_source(1);
+  effect_wire::Letter letter;
+  letter.mutable_to()->set_keyspace("k");
+  tables.post(letter, false);
+  tables.save();
+
+  courier carrier;
+  effect_wire::Request sent;
+  const auto send = [&](const std::string&, std::uint32_t, effect_wire::Request request) {
+    sent = std::move(request);
+    return token{1};
+  };
+  time_point now{};
+  const auto exchange = [&](errc code, std::uint32_t shards) {
+    now += 1min;
+    static_cast<void>(carrier.deliver(rows, tables.head(), send, now));
+    effect_wire::Receipt receipt;
+    receipt.set_shards(shards);
+    carrier.on({token{1}, code, payload{receipt.SerializeAsString()}}, now);
+    return std::pair{sent.deliver().letters_size(), sent.deliver().shards()};
+  };
+  for (const auto shards : {1U, 4U}) {
+    CHECK(exchange(errc::not_spoken, 0) == std::pair{1, 1U});
+    CHECK(exchange(errc::ok, shards) == std::pair{0, 1U});
+  }
+  CHECK(exchange(errc::not_spoken, 0) == std::pair{1, 4U});
+  CHECK(exchange(errc::not_spoken, 0) == std::pair{1, 4U});
+}
+
 TEST_CASE("a question is not proposed in a group below level 8, whose replicas may not know questions") {
   for (const auto is_question : {false, true}) {
     probe_view nothing;
