@@ -12,6 +12,7 @@ if [[ ! -d $source ]]; then
   rm -rf "$source.new"
   mkdir -p "$source.new"
   git archive "$release" | tar -x -C "$source.new"
+  rm -rf "$source.new/tests/compatibility"
   ln -s "$(realpath -m --relative-to="$source/tests" "$folder")" "$source.new/tests/compatibility"
   cat >>"$source.new/tests/CMakeLists.txt" <<'END'
 file(GLOB workloads CONFIGURE_DEPENDS compatibility/*.cpp)
@@ -23,6 +24,8 @@ END
 fi
 cd "$source"
 {
+  # The release may need another CAF.
+  unset QUORATE_CAF_PREFIX CMAKE_PREFIX_PATH QUORATE_TSAN
   # shellcheck source=/dev/null
   . cmake/setup.sh
   cmake --preset release >/dev/null
