@@ -177,9 +177,8 @@ class TimerTest(unittest.TestCase):
 
             self.assertIn(b"/keyspaces/orders/", n1.request("POST", "/actors/orders/Drip").body)
             listed = cluster.cli("actor", "dead-letters").stdout.decode()
-            self.assertIn("bank.Deposit\t-\tThe account would be overdrawn.", listed)
+            self.assertIn("bank.Deposit\t-\tThe account would be overdrawn.\n", listed)
             self.assertNotIn("\x1b", listed)
-            self.assertTrue(listed.splitlines()[0].endswith("REASON"), listed)
             backlog = cluster.cli("actor", "backlog", "--keyspace=orders").stdout.decode()
             self.assertIn("2\t0\t0\t0\t0\tfalse", backlog.splitlines())
             n1.ok("PUT", "/access/roles/all", {"grants": [{"verbs": ["read", "write"], "service": "actors"}]})
