@@ -63,7 +63,7 @@ machine_factory actor_machine(std::vector<replicated_actor> actors, std::vector<
   return [shared = std::make_shared<const std::vector<replicated_actor>>(std::move(actors)),
           custom = std::move(custom), meters = std::move(meters)] {
     services::list machines;
-    machines.emplace(append_log_service, std::make_unique<append_log>());
+    machines.emplace(append_log_service, std::make_unique<divisible_log>());
     machines.emplace(key_value_service, std::make_unique<key_value>());
     for (const auto& row : custom)
       machines.emplace(row.id, row.make());

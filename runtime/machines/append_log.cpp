@@ -329,23 +329,23 @@ void append_log::apply(log_index /*index*/, std::span<const command_view> comman
     state.erase_range(record_key(0), std::move(holds->first));
 }
 
-status append_log::check_split(const store_view& state) const {
+status divisible_log::check_split(const store_view& state) const {
   return ends_of(state) ? status{} : failure{errc::corrupt, "the count of its log is damaged"};
 }
 
-void append_log::inherit(machine_state& state, std::uint32_t earlier_shards) const {
+void divisible_log::inherit(machine_state& state, std::uint32_t earlier_shards) const {
   const auto ends = ends_of(state);
   ENSURE(ends && earlier_shards < shards_ && shard_ < shards_, "a split must add shards to an intact log");
   if (ends->count > 0)
     state.put(std::string{first_key}, encode_first_row(ends->first, {shard_, shards_, ends->count, 0}));
 }
 
-bool append_log::needs_pruning(const store_view& state) const {
+bool divisible_log::needs_pruning(const store_view& state) const {
   const auto ends = ends_of(state);
   return ends && ends->split.pruned < ends->split.end;
 }
 
-void append_log::prune(machine_state& state) const {
+void divisible_log::prune(machine_state& state) const {
   const auto ends = ends_of(state);
   if (!ends || ends->split.pruned >= ends->split.end)
     return;

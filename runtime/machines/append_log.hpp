@@ -15,9 +15,7 @@ namespace quorate {
 ///
 /// In the store: "count" (how many entries there have been), "first" (the first that is kept), and one record per batch under "e" and the big-endian
 /// index of its first entry. Memory does not grow with the log.
-///
-/// A shard that a split has created continues at its parent's index, with gaps where the entries of other shards were.
-class append_log : public state_machine, public machine_extensions, public shard_aware {
+class append_log : public state_machine, public machine_extensions {
 public:
   [[nodiscard]] std::string_view name() const override { return "append_log"; }
   [[nodiscard]] bool is_built_in() const override { return true; }
@@ -39,7 +37,14 @@ public:
   [[nodiscard]] std::vector<access_need> needs(const command_view& command) const override;
   /// The same for reading with a key, and without one.
   [[nodiscard]] std::vector<access_need> needs_to_ask(std::string_view request) const override;
+};
 
+/// An append log whose keyspace can be split. This is the one that nodes run. A new shard continues at its parent's index,
+/// with gaps where the entries of other shards were.
+///
+/// `append_log` itself lacks these hooks, because a class that derives from it may have its own, or rows that they would miss.
+class divisible_log : public append_log, public shard_aware {
+public:
   void run_in_shard(std::uint32_t shards) override { shards_ = shards; }
   void set_shard(std::string_view /*keyspace*/, std::uint32_t shard) override { shard_ = shard; }
   [[nodiscard]] status check_split(const store_view& state) const override;

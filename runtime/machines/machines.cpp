@@ -21,7 +21,7 @@ constexpr std::string_view several = "services";
 
 std::vector<service_row>& all_services() {
   static std::vector<service_row> rows{
-      {append_log_service, "append_log", [] { return std::make_unique<append_log>(); }},
+      {append_log_service, "append_log", [] { return std::make_unique<divisible_log>(); }},
       {key_value_service, "key_value", [] { return std::make_unique<key_value>(); }},
   };
   return rows;
@@ -48,7 +48,7 @@ std::vector<machine_row>& all() {
   static std::vector<machine_row> rows{
       {several, "append_log, key_value and any custom services, side by side", make_services},
       {"append_log", "a log of JSON values, over POST /append_log and GET /log",
-       [] { return std::make_unique<append_log>(); }},
+       [] { return std::make_unique<divisible_log>(); }},
       {"key_value", "an ordered map with revisions, transactions and leases",
        [] { return std::make_unique<key_value>(); }},
   };

@@ -180,7 +180,7 @@ private:
 class appends : public workload {
 public:
   [[nodiscard]] machine_factory make_machine() const override {
-    return [] { return std::make_unique<append_log>(); };
+    return [] { return std::make_unique<divisible_log>(); };
   }
   [[nodiscard]] std::string machine() const override { return "append_log"; }
 

@@ -95,7 +95,7 @@ struct log_run {
   }
 
   prng random;
-  split_shard<append_log> log;
+  split_shard<divisible_log> log;
   entry_map model;
   std::uint64_t first = 0;
   std::uint64_t end = 0;
@@ -126,6 +126,18 @@ TEST_CASE("each child of a split log continues its indices and shows only its ow
       CHECK(!run.log.machine.needs_pruning(run.log.rows));
     }
   CHECK(steps_max > 1);
+}
+
+TEST_CASE("a class that derives from append_log can have shard hooks of its own") {
+  struct own_log : append_log, shard_aware {
+    void run_in_shard(std::uint32_t count) override { shards = count; }
+    std::uint32_t shards = 0;
+  } log;
+  state_machine* machine = &log;
+  auto* hooks = dynamic_cast<shard_aware*>(machine);
+  REQUIRE(hooks != nullptr);
+  hooks->run_in_shard(4);
+  CHECK(log.shards == 4);
 }
 
 }  // namespace quorate::testing::log_split_test
