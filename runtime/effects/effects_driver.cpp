@@ -168,10 +168,12 @@ void effects_driver::carry_letters(const store_view& rows, std::span<const membe
       required.set_name(std::string{name});
       required.set_version(version);
     };
-    // Of all actors, because the target may pass a message's content on to a third.
-    for (const auto& actor : setup_.versioned_actors)
-      if (const auto version = actor_features::version_of(rows, actor); version > 1)
-        require(actor, version);
+    // Of all actors, because the target may pass a message's content on to a third. An empty Deliver only asks for the
+    // number of shards, and must not wait for a shard that lags.
+    if (!request.deliver().letters().empty())
+      for (const auto& actor : setup_.versioned_actors)
+        if (const auto version = actor_features::version_of(rows, actor); version > 1)
+          require(actor, version);
     // A shard may lag behind in its level, and a replica of an older release would execute a question as a message.
     if (std::ranges::any_of(request.deliver().letters(), &effect_wire::Letter::has_ask))
       require(required_level_name, workflows_level);

@@ -6,6 +6,7 @@
 #include "runtime/effects/service_rows.hpp"
 #include "runtime/machines/actor_host.hpp"
 #include "runtime/machines/services.hpp"
+#include "runtime/replicated/actor_features.hpp"
 #include "runtime/replicated/handler_effects.hpp"
 #include "runtime/state/machine_view.hpp"
 
@@ -230,6 +231,27 @@ TEST_CASE("a courier learns a keyspace's size from a shard that refuses its lett
   }
   CHECK(exchange(errc::not_spoken, 0) == std::pair{1, 4U});
   CHECK(exchange(errc::not_spoken, 0) == std::pair{1, 4U});
+}
+
+TEST_CASE("a shard that lags in an actor's version still tells a courier its keyspace's size") {
+  probe_view nothing;
+  batch_state whole{&nothing};
+  const auto of_machine = state_of_service(whole, static_cast<service_id>(store_keys::machine.front()));
+  const auto rows = state_of_service(*of_machine, actor_service);
+  actor_features::write(*rows, "worker", {.version = 2});
+  effect_tables tables{*rows};
+  tables.head().set_source(1);
+  effect_wire::Letter letter;
+  letter.mutable_to()->set_keyspace("k");
+  tables.post(letter, false);
+  tables.save();
+
+  effects_driver first{{.self = node_id{1}, .versioned_actors = {"worker"}}};
+  const auto refused = first.step(whole, three_members(), 500ms, 1s).requests.at(0);
+  CHECK(awaits_version(refused.body.view(), nothing, 8));
+  first.on({refused.id, errc::not_spoken, {}}, 1s);
+  const auto probe = first.step(whole, three_members(), 500ms, 1100ms).requests.at(0);
+  CHECK(!awaits_version(probe.body.view(), nothing, 8));
 }
 
 TEST_CASE("a question is not proposed in a group below level 8, whose replicas may not know questions") {
