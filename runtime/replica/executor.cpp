@@ -195,10 +195,6 @@ struct executor::open_batch {
   batch_runner runner;
 };
 
-void executor::run_split_step(open_batch& batch, const command_view& c, wire::Split& split) {
-  run_split_hooks(machine_, batch.runner, batch.fresh, record_, c.body, split);
-}
-
 outcome executor::change_cluster(open_batch& batch, const command_view& c) {
   const auto index = batch.index;
   auto& writes = batch.writes;
@@ -219,7 +215,7 @@ outcome executor::change_cluster(open_batch& batch, const command_view& c) {
       access_ = std::move(rules);
     }
     if (result.record->split().step() != record_.split().step())
-      run_split_step(batch, c, *result.record->mutable_split());
+      run_split_hooks(machine_, batch.runner, batch.fresh, record_, c.body, *result.record->mutable_split());
     record_ = std::move(*result.record);
     ++record_version_;
     writes.put(std::string{store_keys::epoch}, record_.SerializeAsString());

@@ -111,8 +111,6 @@ private:
   /// Moves a new shard of a re-created keyspace past its predecessor's numbers, before anything can be read from it.
   [[nodiscard]] status begin_numbers();
   [[nodiscard]] outcome change_cluster(open_batch& batch, const command_view& c);
-  /// Has the machine prepare or cancel the step that follows the record's, and enters a refusal in `split`.
-  void run_split_step(open_batch& batch, const command_view& c, wire::Split& split);
   [[nodiscard]] outcome change_map(const command_view& c, log_index index, store_batch& writes);
   /// Why the sender may not change the members or the shard map.
   [[nodiscard]] std::optional<std::string> refuse_admin(const command_view& c) const;
