@@ -266,12 +266,11 @@ private:
     for (const auto& shard : keyspace.shards) {
       const auto is_reported_elsewhere = shard.is_splitting() || shard.why.starts_with("the replica on");
       if (survives(shard, 0) && (shard.is_moving() || !shard.why.empty()) &&
-          (names_wait(shard.why) || !is_reported_elsewhere))
+          (needs_operator(shard.why) || !is_reported_elsewhere))
         by_cause[shard.why.empty() ? shard.state() : shard.why].push_back(shard.shard);
     }
     for (const auto& [why, shards] : by_cause)
-      // Only these causes need an operator: they name a node or disk space that is missing.
-      if (names_wait(why) && !why.ends_with(awaited_plan))
+      if (needs_operator(why))
         fail("shard_move", "", "a move is blocked in " + shards_text(shards, keyspace_) + ": " + why,
              "Start the node that it waits for or free its disk, or add a node with votes = false and "
              "--join.");

@@ -15,6 +15,8 @@ namespace quorate {
 
 namespace {
 
+constexpr const char* pruning_text = "splitting: it erases the keys of its sibling";
+
 /// A child's replicas start in an epoch that ends at once. Those that have yet to report the next one are still starting.
 void excuse_new_replicas(shard_health& health, const shards::Shard& row, const shard_view& view) {
   if (row.parent() == 0 || !view.map->find(group_id{row.parent()}) || serving_parent(row, *view.map))
@@ -74,7 +76,7 @@ public:
       return waiting_for("a node that can take over from " + listed(leaving));
     const auto have = static_cast<std::uint32_t>(row_.target_size());
     if (have == replicas_)
-      return row_.pruning() ? "splitting: it erases the keys of its sibling" : "";
+      return row_.pruning() ? pruning_text : "";
     return "it has " + std::to_string(have) + " of " + std::to_string(replicas_) + " replicas; " +
            waiting_for(have < replicas_ ? "a node that can take one" : awaited_plan);
   }
@@ -216,7 +218,7 @@ keyspace_status status_of(const keyspace_entry& keyspace, const shard_view& view
     if (health.available && !shard.available)
       shard.why = row_examiner{row, out.replicas, *view.map, judge.nodes()}.obstacle();
     apply_health(shard, row, std::move(health));
-    if (!shard.stable && is_stable(row) && !row.lost() && !row.dropping() && !row.pruning())
+    if (!shard.stable && is_stable(row) && !row.lost() && !row.dropping() && shard.why != pruning_text)
       if (const auto why = capacity.why_shard_waits(row); !why.empty())
         shard.why += "; " + why;
   }

@@ -17,9 +17,12 @@ inline constexpr std::string_view awaited_plan = "a plan";
   return std::string{waiting_words}.append(what);
 }
 
-/// Whether any part of `why` is from `waiting_for`.
-[[nodiscard]] inline bool names_wait(std::string_view why) {
-  return why.find(waiting_words) != std::string_view::npos;
+/// Whether any part of `why` waits for something that only an operator can provide.
+[[nodiscard]] inline bool needs_operator(std::string_view why) {
+  for (auto at = why.find(waiting_words); at != std::string_view::npos; at = why.find(waiting_words, at + 1))
+    if (!why.substr(at + waiting_words.size()).starts_with(awaited_plan))
+      return true;
+  return false;
 }
 
 }  // namespace quorate

@@ -303,20 +303,29 @@ class ScriptedNode(unittest.TestCase):
             ("warnings", "safe_to_stop", "n2 is not safe to stop: shard 2 of users would have no majority"),
             ("warnings", "safe_to_stop", "n3 is not safe to stop: shard 2 of users would have no majority")])
 
-    def test_doctor_reports_a_blocked_move_of_a_pruning_shard(self):
-        blocked = "waiting for a node that can take over from n1"
-        users = placement(("n1", "n1", "splitting: it erases the keys of its sibling"), ("n1", "n1", blocked))
-        for shard in users["shards"]:
-            shard["pruning"] = True
+    def doctor_on_moves(self, users):
         view = {"node": "n1", "disk": "1", "founded": True, "log": {}, "storage": {}, "shards": [],
                 "members": [{"name": "n1", "disk": "1", "reachable": True}]}
         pages = view, {}, b"", {"keyspaces": [users]}, {}
         with scripted_server(*(response(200, page) for page in pages)) as (address, _):
             code, output = self.run_at(address, "--json", "doctor")
-        self.assertEqual(code, 1)
-        found = [(kind, one["message"]) for kind in ("problems", "warnings")
-                 for one in json.loads(output)[kind] if one["check"] == "shard_move"]
-        self.assertEqual(found, [("problems", f"a move is blocked in shard 1 of users: {blocked}")])
+        return code, [(kind, one["message"]) for kind in ("problems", "warnings")
+                      for one in json.loads(output)[kind] if one["check"] == "shard_move"]
+
+    def test_doctor_reports_a_blocked_move_of_a_pruning_shard(self):
+        blocked = "waiting for a node that can take over from n1"
+        users = placement(("n1", "n1", "splitting: it erases the keys of its sibling"), ("n1", "n1", blocked))
+        for shard in users["shards"]:
+            shard["pruning"] = True
+        self.assertEqual(self.doctor_on_moves(users),
+                         (1, [("problems", f"a move is blocked in shard 1 of users: {blocked}")]))
+
+    def test_doctor_judges_each_cause_of_a_wait(self):
+        for second_cause, expected in (("n5 has a full disk", "warnings"),
+                                       ("waiting for room there or on another node: n1", "problems")):
+            why = f"it has 4 of 3 replicas; waiting for a plan; {second_cause}"
+            _, found = self.doctor_on_moves(placement(("n1", "n1", why)))
+            self.assertEqual([kind for kind, _ in found], [expected])
 
 
 class ChangingCluster(CommandLine, unittest.TestCase):

@@ -85,6 +85,26 @@ struct two_shards : stored_map {
 
 }  // namespace
 
+TEST_CASE("a pruning shard names a full disk only if it waits for room") {
+  two_shards m;
+  m.double_towards(4);
+  m.finish_plans();
+  REQUIRE(m.shard(0)->pruning());
+  const auto why_with_full_disk = [&](std::uint32_t full) {
+    shard_view view{m.map, std::make_shared<const wire::Epoch>(m.record), nullptr, {}, true, {}, {}};
+    view.health[node_id{full}].reachable = true;
+    view.health[node_id{full}].disk = disk_level::full;
+    for (std::uint32_t node = 1; node <= 3; ++node) {
+      const replica_report replica{node == full ? replica_state::stopped : replica_state::serving};
+      view.reports[node_id{node}] =
+          std::make_shared<const node_report>(node_report{{{group_id{m.shard(0)->group()}, replica}}});
+    }
+    return status_of(*m.map->find("users"), view).shards.at(0).why;
+  };
+  CHECK(why_with_full_disk(4) == "splitting: it erases the keys of its sibling");
+  CHECK(why_with_full_disk(1).ends_with("waiting for room there or on another node: n1 has a full disk"));
+}
+
 TEST_CASE("a split needs its feature level and a doubled count, and repeating it changes nothing") {
   two_shards m;
   for (const auto count : {0U, 3U, 6U, 2'048U})
