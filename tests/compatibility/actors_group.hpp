@@ -12,6 +12,7 @@
 #include "runtime/shards/shard_scope.hpp"
 #include "runtime/state/machine_view.hpp"
 #include "tests/compatibility/actors_program.hpp"
+#include "tests/compatibility/draws.hpp"
 #include "tests/compatibility/transcript.hpp"
 
 #include <doctest/doctest.h>
@@ -69,7 +70,7 @@ public:
   /// Returns an actor that usually runs in this group.
   [[nodiscard]] const char* choose_actor(prng& random) const {
     if (random.chance(8))
-      return actors_program::pick(random, actors_program::actor_names);
+      return pick(random, actors_program::actor_names);
     if (random.chance(50))
       return "rover";
     return is_shard() ? "teller" : "office";

@@ -4,6 +4,7 @@
 
 #include "actors/messages.pb.h"
 #include "quorate/replicate.hpp"
+#include "tests/compatibility/draws.hpp"
 
 #include <array>
 #include <map>
@@ -75,11 +76,6 @@ struct Record {
 inline constexpr std::array actor_names{"rover", "teller", "office"};
 inline constexpr std::array entity_names{"a", "b", "c", "{a}d"};
 inline constexpr std::array timer_names{"", "retry", "expiry"};
-
-template <class List>
-const auto& pick(prng& random, const List& list) {
-  return list[static_cast<decltype(list.size())>(random.below(static_cast<std::uint64_t>(list.size())))];
-}
 
 /// Runs a script, and returns a summary of what it has read.
 inline std::string perform(const Script& script, bool has_key, state& rows);

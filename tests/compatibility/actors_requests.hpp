@@ -4,6 +4,7 @@
 
 #include "runtime/effects/effect_tables.hpp"
 #include "tests/compatibility/actors_group.hpp"
+#include "tests/compatibility/draws.hpp"
 
 namespace quorate::testing {
 
@@ -18,7 +19,7 @@ public:
     const auto last = read_effects_head(group_.rows()).event_last();
     claim.set_holder(random_.between(1, 3));
     if (!known.consumers().empty() && random_.chance(75)) {
-      const auto& one = actors_program::pick(random_, known.consumers());
+      const auto& one = pick(random_, known.consumers());
       claim.set_actor(one.actor());
       claim.set_name(one.name().substr(0, one.name().find('#')));
       *claim.mutable_types() = one.state().types();
@@ -55,7 +56,7 @@ public:
     if (read_effects_head(group_.rows()).paused() && random_.chance(70)) {
       change.set_action(Repair::RESUME);
     } else if (draw < 30) {
-      select_letters(change, actors_program::pick(random_, tables));
+      select_letters(change, pick(random_, tables));
     } else if (draw < 52) {
       change.set_action(Repair::RETRY);
       select_letters(change, Selection::DEAD_LETTERS);
@@ -80,7 +81,7 @@ private:
     const auto page = group_.list(table);
     if (page.letters().empty() || (table == Selection::DEAD_LETTERS && random_.chance(20)))
       return;
-    const auto& letter = actors_program::pick(random_, page.letters());
+    const auto& letter = pick(random_, page.letters());
     if (table == Selection::TIMERS || random_.chance(50)) {
       change.mutable_of()->set_actor(letter.to().actor());
       if (letter.to().has_key())
@@ -97,7 +98,7 @@ private:
     const auto page = group_.list(Selection::CONSUMERS);
     if (page.consumers().empty())
       return;
-    const auto& one = actors_program::pick(random_, page.consumers());
+    const auto& one = pick(random_, page.consumers());
     change.mutable_of()->set_actor(one.actor());
     change.set_name(one.name());
     change.set_from(one.waiting_position());

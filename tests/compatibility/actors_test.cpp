@@ -4,6 +4,7 @@
 #include "runtime/access/access.pb.h"
 #include "tests/compatibility/actors_group.hpp"
 #include "tests/compatibility/actors_requests.hpp"
+#include "tests/compatibility/draws.hpp"
 
 #include <deque>
 
@@ -15,7 +16,7 @@ class actors_workload {
 public:
   actors_workload(prng& random, transcript& run) : random_(random) {
     actors_group::setup setup;
-    setup.level = random_.chance(70) ? recorded_level : number(5, 6);
+    setup.level = random_.chance(70) ? recorded_level : pick(random_, 5, 6);
     setup.has_users = random_.chance(40);
     setup.has_earlier_program = random_.chance(30);
     groups_.emplace_back(setup, run);
@@ -32,8 +33,8 @@ public:
     if (random_.chance(0.7))
       return restore(group);
     std::vector<command> batch;
-    for (auto left = number(1, 8); left > 0; --left)
-      batch.push_back(!batch.empty() && random_.chance(3) ? one_of(batch) : next_command(group));
+    for (auto left = pick(random_, 1, 8); left > 0; --left)
+      batch.push_back(!batch.empty() && random_.chance(3) ? pick(random_, batch) : next_command(group));
     if (random_.chance(group.level() < actor_effects_level ? 10 : 3)) {
       const auto changes = group.upgrade();
       const auto place = static_cast<std::ptrdiff_t>(random_.below(batch.size()));
@@ -47,14 +48,6 @@ public:
 private:
   using rover = actors_program::rover;
   using Selection = effect_wire::Selection;
-
-  std::uint32_t number(std::uint32_t low, std::uint32_t high) {
-    return static_cast<std::uint32_t>(random_.between(low, high));
-  }
-  template <class List>
-  const typename List::value_type& one_of(const List& list) {
-    return actors_program::pick(random_, list);
-  }
 
   /// The user may use all keys of one actor, and write one key of another.
   static void add_user(actors_group& group) {
@@ -124,13 +117,13 @@ private:
 
   actor_request new_request(const actors_group& group) {
     const auto* actor = group.choose_actor(random_);
-    const auto depth = number(0, 3);
+    const auto depth = pick(random_, 0, 3);
     // The seeds repeat, so that an idempotency key sometimes meets its own command again.
     const actors_program::Script script{random_.chance(10) ? 1 : random_.next(), depth};
     const auto draw = random_.below(100);
     if (draw < 60)
-      return encode_request<rover>(actor,
-                                   actors_program::Named{one_of(actors_program::entity_names), script});
+      return encode_request<rover>(
+          actor, actors_program::Named{pick(random_, actors_program::entity_names), script});
     if (draw < 80)
       return encode_request<rover>(actor, actors_program::Numbered{static_cast<int>(draw % 3) - 1, script});
     return encode_request<rover>(actor, script);
@@ -166,19 +159,19 @@ private:
     if (random_.chance(10))
       return from_client(group, random_.chance(50) ? "\2\x81" : "\2\x80\xff", {});
     const auto* actor = random_.chance(85) ? group.choose_actor(random_) : "nobody";
-    const auto request = make_actor_request({actor, one_of(types), "a", "malformed"}, false);
+    const auto request = make_actor_request({actor, pick(random_, types), "a", "malformed"}, false);
     return from_client(group, request.body.view(), request.key);
   }
 
   // --- timers and messages -----------------------------------------------------------------------
 
   command from_node(const actors_group& group, effect_wire::Request request) {
-    request.set_node(number(1, 2));
+    request.set_node(pick(random_, 1, 2));
     if (!request.has_ack() && random_.chance(group.level() < actor_lifecycle_level ? 10 : 50))
       for (const auto* actor : actors_program::actor_names) {
         auto& allowance = *request.mutable_pace()->add_allowances();
         allowance.set_kind(hash_bytes(hash_bytes(0, actor), "Named"));
-        allowance.set_count(number(1, 5));
+        allowance.set_count(pick(random_, 1, 5));
       }
     command made;
     made.id.session = no_session;

@@ -6,6 +6,7 @@
 #include "runtime/access/access.pb.h"
 #include "runtime/encoding/protobuf_wire.hpp"
 #include "runtime/shards/cuts.pb.h"
+#include "tests/compatibility/draws.hpp"
 #include "tests/compatibility/transcript.hpp"
 
 #include <algorithm>
@@ -26,7 +27,7 @@ public:
     out.set_name("n" + std::to_string(id));
     out.set_disk(100 + id);
     out.set_address(out.name() + ":7000");
-    out.set_level(number(recorded_level, recorded_level + 1));
+    out.set_level(pick(random_, recorded_level, recorded_level + 1));
     out.add_protocols("mencius");
     out.add_protocols("raft");
     out.set_zone(random_.chance(50) ? "east" : "west");
@@ -61,18 +62,18 @@ public:
       change.set_delete_user(user_name());
     } else if (draw < 47) {
       change.mutable_set_role()->set_name(role_name());
-      for (auto left = number(1, 3); left > 0; --left)
+      for (auto left = pick(random_, 1, 3); left > 0; --left)
         *change.mutable_set_role()->mutable_role()->add_grants() = grant();
     } else if (draw < 50) {
       change.set_delete_role(role_name());
     } else if (draw < 70) {
       add_token(*change.mutable_add_token());
-      change.set_made_ms(number(1, 2'000));
+      change.set_made_ms(pick(random_, 1, 2'000));
     } else if (draw < 75) {
       change.set_delete_token(recent_token());
     } else if (draw < 80) {
       change.mutable_renew_tokens()->add_tokens(recent_token());
-      change.mutable_renew_tokens()->set_expires_ms(number(1, 9'000));
+      change.mutable_renew_tokens()->set_expires_ms(pick(random_, 1, 9'000));
     } else {
       edit(*change.mutable_edit());
     }
@@ -92,12 +93,12 @@ public:
       static constexpr std::array kinds{wire::Change::ADMIT,    wire::Change::ADMIT,  wire::Change::RENEW,
                                         wire::Change::DISMISS,  wire::Change::INVITE, wire::Change::ACCEPT,
                                         wire::Change::UNINVITE, wire::Change::RELIST, wire::Change::NOMINATE};
-      change.set_kind(one_of(kinds));
-      auto& subject = *change.mutable_node()->mutable_node() = node(number(1, 6));
-      change.mutable_node()->set_purpose(static_cast<wire::Observer::Purpose>(number(0, 2)));
+      change.set_kind(pick(random_, kinds));
+      auto& subject = *change.mutable_node()->mutable_node() = node(pick(random_, 1, 6));
+      change.mutable_node()->set_purpose(static_cast<wire::Observer::Purpose>(pick(random_, 0, 2)));
       const auto is_invitation = change.kind() <= wire::Change::UNINVITE;
-      change.mutable_listing()->set_id(is_invitation ? number(1, 2) : subject.disk());
-      change.mutable_listing()->set_address("host:" + std::to_string(number(1, 9)));
+      change.mutable_listing()->set_id(is_invitation ? pick(random_, 1, 2) : subject.disk());
+      change.mutable_listing()->set_address("host:" + std::to_string(pick(random_, 1, 9)));
     }
     return change;
   }
@@ -105,25 +106,20 @@ public:
   cuts::Command cut_step(const cuts::State& cut) {
     static constexpr std::array endings{cuts::Command::SEAL, cuts::Command::EXPIRE, cuts::Command::END};
     cuts::Command step;
-    step.set_step(cut.phase() == cuts::State::HELD ? one_of(endings)
-                                                   : static_cast<cuts::Command::Step>(number(0, 7)));
-    step.set_id(cut.id() + (cut.phase() == cuts::State::HELD ? 0 : number(0, 2)));
-    step.set_hold_ms(number(1, 500));
+    step.set_step(cut.phase() == cuts::State::HELD ? pick(random_, endings)
+                                                   : static_cast<cuts::Command::Step>(pick(random_, 0, 7)));
+    step.set_id(cut.id() + (cut.phase() == cuts::State::HELD ? 0 : pick(random_, 0, 2)));
+    step.set_hold_ms(pick(random_, 1, 500));
     if (random_.chance(50))
-      step.mutable_saved()->set_bytes(number(1, 9'000));
+      step.mutable_saved()->set_bytes(pick(random_, 1, 9'000));
     return step;
   }
 
 private:
-  std::uint32_t number(std::uint32_t low, std::uint32_t high) {
-    return static_cast<std::uint32_t>(random_.between(low, high));
+  const char* user_name() { return pick(random_, std::array{"alice", "bob", "bob", "carol", "Dave Smith"}); }
+  const char* role_name() {
+    return pick(random_, std::array{"team", "team", "other", "other", "backup", "writer"});
   }
-  template <class List>
-  typename List::value_type one_of(const List& list) {
-    return list[random_.below(list.size())];
-  }
-  const char* user_name() { return one_of(std::array{"alice", "bob", "bob", "carol", "Dave Smith"}); }
-  const char* role_name() { return one_of(std::array{"team", "team", "other", "other", "backup", "writer"}); }
 
   access::Grant grant() {
     access::Grant out;
@@ -136,15 +132,15 @@ private:
       static_cast<void>(out.ParseFromString(bytes));
       return out;
     }
-    out.add_verbs(random_.chance(80) ? 1 : number(0, 4));
+    out.add_verbs(random_.chance(80) ? 1 : pick(random_, 0, 4));
     if (random_.chance(70))
       out.add_verbs(0);
-    out.set_service(random_.chance(70) ? 0 : number(1, 3));
+    out.set_service(random_.chance(70) ? 0 : pick(random_, 1, 3));
     if (random_.chance(60)) {
-      out.set_from("{a}/" + std::to_string(number(0, 2)));
-      out.set_to("{a}/" + std::to_string(number(5, 9)));
+      out.set_from("{a}/" + std::to_string(pick(random_, 0, 2)));
+      out.set_to("{a}/" + std::to_string(pick(random_, 5, 9)));
     }
-    out.set_keyspace(random_.chance(85) ? "" : one_of(std::array{"*", "orders"}));
+    out.set_keyspace(random_.chance(85) ? "" : pick(random_, std::array{"*", "orders"}));
     return out;
   }
 
@@ -153,25 +149,26 @@ private:
     if (random_.chance(40))
       user.set_password(random_.chance(80) ? "hash" : "");
     user.set_set_roles(random_.chance(60));
-    for (auto left = user.set_roles() ? number(1, 2) : 0; left > 0; --left)
-      user.add_roles(random_.chance(50) ? role_name() : one_of(std::array{"writer", "reader", "admin"}));
+    for (auto left = user.set_roles() ? pick(random_, 1, 2) : 0; left > 0; --left)
+      user.add_roles(random_.chance(50) ? role_name()
+                                        : pick(random_, std::array{"writer", "reader", "admin"}));
     if (random_.chance(30))
       user.set_disabled(random_.chance(30));
     if (random_.chance(15))
-      user.set_requests_per_second(number(0, 100));
+      user.set_requests_per_second(pick(random_, 0, 100));
   }
 
   void add_token(access::Token& token) {
     token.set_user(user_name());
     token.set_number(++last_token_);
     token.set_hash(std::string(32, 'h'));
-    token.set_expires_ms(number(1, 5'000));
+    token.set_expires_ms(pick(random_, 1, 5'000));
     token.set_login(random_.chance(50));
     token.set_label(token.login() ? "" : "label");
   }
 
   void edit(access::Edit& change) {
-    change.set_kind(static_cast<access::Edit::Kind>(number(1, 7)));
+    change.set_kind(static_cast<access::Edit::Kind>(pick(random_, 1, 7)));
     change.set_user(user_name());
     change.set_role(role_name());
     change.set_password("hash");
@@ -182,12 +179,12 @@ private:
     change.set_kind(wire::Change::RECONFIGURE);
     change.set_expect(record.number() + (random_.chance(90) ? 0 : 1));
     change.set_protocol(random_.chance(50) ? "mencius" : "raft");
-    change.set_level(std::min(record.level() + number(0, 1), recorded_level));
+    change.set_level(std::min(record.level() + pick(random_, 0, 1), recorded_level));
     if (random_.chance(20))
       change.add_options()->set_name("option");
     if (record.plan() != 0) {
-      change.set_plan(record.plan() + number(0, 5));
-      for (auto id = number(1, 3); change.seats_size() < 3; ++id) {
+      change.set_plan(record.plan() + pick(random_, 0, 5));
+      for (auto id = pick(random_, 1, 3); change.seats_size() < 3; ++id) {
         change.add_seats()->set_id(id);
         *change.add_nodes() = node(id);
       }

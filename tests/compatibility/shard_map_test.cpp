@@ -3,6 +3,7 @@
 #include "actors/memory/memory_store.hpp"
 #include "runtime/shards/map_commands.hpp"
 #include "runtime/state/store_keys.hpp"
+#include "tests/compatibility/draws.hpp"
 #include "tests/compatibility/transcript.hpp"
 
 #include <doctest/doctest.h>
@@ -44,22 +45,14 @@ public:
 private:
   static constexpr std::uint32_t node_count = 5;
 
-  std::uint32_t number(std::uint32_t low, std::uint32_t high) {
-    return static_cast<std::uint32_t>(random_.between(low, high));
-  }
-  template <class List>
-  const auto& one_of(const List& list) {
-    return list[random_.below(list.size())];
-  }
-
   void choose_nodes(google::protobuf::RepeatedField<std::uint32_t>& ids, std::uint32_t count) {
-    const auto first = number(0, node_count - 1);
+    const auto first = pick(random_, 0, node_count - 1);
     for (std::uint32_t i = 0; i < count; ++i)
       ids.Add(1 + (first + i) % node_count);
   }
 
   void choose_protocol(shards::Keyspace& settings) {
-    settings.set_replicas(number(1, 3));
+    settings.set_replicas(pick(random_, 1, 3));
     settings.set_protocol(random_.chance(50) ? "mencius" : "raft");
     settings.clear_options();
     if (random_.chance(20))
@@ -69,8 +62,8 @@ private:
   shards::Keyspace new_settings() {
     static constexpr std::array names{"a", "b", "c"};
     shards::Keyspace settings;
-    settings.set_name(one_of(names));
-    settings.set_shards(number(1, 4));
+    settings.set_name(pick(random_, names));
+    settings.set_shards(pick(random_, 1, 4));
     settings.set_machine(random_.chance(80) ? "key_value" : "services");
     choose_protocol(settings);
     return settings;
@@ -86,7 +79,7 @@ private:
   void plan(shards::Command::Plan& command, const shards::Shard& row) {
     command.set_expect(random_.chance(90) ? map_.version() : 0);
     if (random_.chance(20))
-      command.mutable_health()->add_unheard(number(1, node_count));
+      command.mutable_health()->add_unheard(pick(random_, 1, node_count));
     if (random_.chance(15)) {
       auto& features = *command.add_features();
       features.set_keyspace(row.keyspace());
@@ -96,7 +89,7 @@ private:
     auto& move = *command.add_moves();
     move.set_group(row.group());
     move.set_level(random_.chance(50) ? row.level() : record_.level());
-    choose_nodes(*move.mutable_target(), number(1, 3));
+    choose_nodes(*move.mutable_target(), pick(random_, 1, 3));
   }
 
   void report(shards::Report& command, const shards::Shard& row) {
@@ -110,12 +103,12 @@ private:
   void claim(shards::Claim& command, const shards::Shard& row) {
     *command.mutable_row() = row;
     command.set_plan(random_.chance(70) ? row.plan() : row.stable_plan());
-    command.set_epoch(row.stable_epoch() + number(0, 2));
+    command.set_epoch(row.stable_epoch() + pick(random_, 0, 2));
     if (random_.chance(80))
       for (const auto& node : row.target())
         command.add_members(node.id());
     else
-      choose_nodes(*command.mutable_members(), number(1, 3));
+      choose_nodes(*command.mutable_members(), pick(random_, 1, 3));
   }
 
   void restore(shards::Command::Restore& command, const shards::Shard& row) {
@@ -127,17 +120,17 @@ private:
       command.set_was_lost(row.lost());
     } else {
       backup = new_settings();
-      command.set_shard(number(0, backup.shards() - 1));
+      command.set_shard(pick(random_, 0, backup.shards() - 1));
     }
-    command.set_node(number(1, node_count));
+    command.set_node(pick(random_, 1, node_count));
     command.set_upload(random_.next() | 1);
-    command.set_epoch(number(1, 9));
-    command.set_start(number(1, 99));
-    command.set_numbers_from(number(0, 99));
+    command.set_epoch(pick(random_, 1, 9));
+    command.set_start(pick(random_, 1, 99));
+    command.set_numbers_from(pick(random_, 0, 99));
   }
 
   void change_drains(shards::Command& command) {
-    const auto node = number(1, node_count);
+    const auto node = pick(random_, 1, node_count);
     if (random_.chance(70))
       return command.mutable_undrain()->add_nodes(node);
     command.mutable_drain()->set_expect(map_.version());
@@ -152,7 +145,7 @@ private:
       create(*command.mutable_create());
       return command;
     }
-    const auto& row = *one_of(map_.rows());
+    const auto& row = *pick(random_, map_.rows());
     const auto& settings = map_.find(row.keyspace())->settings;
     if (draw < 17) {
       choose_protocol(*command.mutable_change()->mutable_keyspace() = settings);
@@ -163,11 +156,11 @@ private:
     } else if (draw < 35) {
       plan(*command.mutable_plan(), row);
     } else if (draw < 55) {
-      for (auto left = number(1, 3); left > 0; --left)
-        report(*command.mutable_reports()->add_list(), *one_of(map_.rows()));
+      for (auto left = pick(random_, 1, 3); left > 0; --left)
+        report(*command.mutable_reports()->add_list(), *pick(random_, map_.rows()));
     } else if (draw < 83) {
-      for (auto left = number(1, 2); left > 0; --left)
-        claim(*command.mutable_reports()->add_list()->mutable_claim(), *one_of(seen_));
+      for (auto left = pick(random_, 1, 2); left > 0; --left)
+        claim(*command.mutable_reports()->add_list()->mutable_claim(), *pick(random_, seen_));
     } else if (draw < 95) {
       restore(*command.mutable_restore(), row);
     } else if (draw < 99) {
