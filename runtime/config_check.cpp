@@ -7,6 +7,7 @@
 #include "runtime/command_line.hpp"
 #include "runtime/server/address_checks.hpp"
 #include "runtime/server/node_boot.hpp"
+#include "runtime/server/node_tls.hpp"
 
 #include <algorithm>
 #include <filesystem>
@@ -46,33 +47,6 @@ status check_all_nodes(const cluster_spec& spec) {
   return std::nullopt;
 }
 
-status check_expiries(const tls_context& tls, const std::string& owner, node_logger& log) {
-  const auto now = std::time(nullptr);
-  for (const auto& one : tls.expiries()) {
-    const auto line = owner + ": " + one.warning(now);
-    if (one.disables_node(now))
-      return failure{errc::bad_config, line};
-    if (one.needs_warning(now))
-      log.write(severity::warning, "node", line);
-  }
-  return std::nullopt;
-}
-
-std::variant<std::string, failure> check_files(std::span<const tls_files> all, node_logger& log) {
-  std::vector<std::string> paths;
-  for (const auto& files : all) {
-    std::shared_ptr<tls_context> tls;
-    auto failed = take_value(tls_context::load(files, {}), tls);
-    if (!failed)
-      failed = check_expiries(*tls, files.certificate, log);
-    if (failed)
-      return failure{errc::bad_config, failed->message};
-    if (std::ranges::count(paths, files.certificate) == 0)
-      paths.push_back(files.certificate);
-  }
-  return "the configuration is valid, and so are the certificates in " + listed(paths);
-}
-
 status check_certificates(const cluster_spec& spec, const std::string& node, node_logger& log) {
   std::shared_ptr<tls_context> tls;
   if (auto failed = take_value(tls_context_of(spec, node), tls))
@@ -87,13 +61,13 @@ status check_certificates(const cluster_spec& spec, const std::string& node, nod
 }  // namespace
 
 std::variant<std::string, failure> check_config(const cluster_spec& spec, const std::string& node,
-                                                std::span<const tls_files> of_flags, node_logger& log) {
+                                                const etcd_mode::settings* etcd, node_logger& log) {
   for (const auto& warning : spec.warnings)
     log.write(severity::warning, "node", warning);
   if (auto failed = node.empty() ? check_all_nodes(spec) : check_node(spec, node))
     return *failed;
-  if (!of_flags.empty())
-    return check_files(of_flags, log);
+  if (etcd != nullptr)
+    return check_etcd_settings(*etcd, log);
   if (spec.tls.ca.empty())
     return "the configuration is valid; it uses no certificates";
   const auto names = node.empty() ? nodes_with_keys_here(spec) : std::vector{node};

@@ -3,22 +3,21 @@
 // Internal header: it may change in any release.
 #pragma once
 
+#include "etcd/node/etcd_check.hpp"
 #include "runtime/log/node_logger.hpp"
-#include "runtime/server/node_tls.hpp"
 #include "runtime/spec/cluster_spec.hpp"
 
-#include <span>
 #include <variant>
 
 namespace quorate {
 
 /// Checks the settings and certificates of `node`. If that is empty, it checks the settings of all nodes, and the certificates
-/// of those whose key is on this machine. In etcd mode, the certificates are those `of_flags` instead.
+/// of those whose key is on this machine. `etcd` is null outside etcd mode, and otherwise names the certificates.
 /// It only reads files, and gives warnings to `log`.
 /// Returns a line that says what was checked, or the first fault.
 [[nodiscard]] std::variant<std::string, failure> check_config(const cluster_spec& spec,
                                                               const std::string& node,
-                                                              std::span<const tls_files> of_flags,
+                                                              const etcd_mode::settings* etcd,
                                                               node_logger& log);
 
 }  // namespace quorate

@@ -354,7 +354,7 @@ status settle_machine(cluster_spec& spec) {
                                    "remove that key from the config file");
 }
 
-int only_check(const options& opts, cluster_spec& spec, std::span<const tls_files> of_flags = {}) {
+int only_check(const options& opts, cluster_spec& spec, const etcd_mode::settings* etcd = nullptr) {
   if (const auto failed = check_forced_node(opts, spec))
     return fail(*failed);
   if (const auto failed = settle_machine(spec))
@@ -366,7 +366,7 @@ int only_check(const options& opts, cluster_spec& spec, std::span<const tls_file
   const auto warnings = callback_logger(log_level::warn, [](severity, const std::string& line) {
     std::fprintf(stderr, "warning: %s\n", line.substr(line.find(' ') + 1).c_str());
   });
-  const auto result = check_config(spec, opts.node, of_flags, *warnings);
+  const auto result = check_config(spec, opts.node, etcd, *warnings);
   if (const auto* failed = std::get_if<failure>(&result))
     return fail(*failed);
   return print_help({std::get<std::string>(result) + "\n"});
@@ -397,14 +397,9 @@ int run_as_etcd(std::span<const std::string> arguments) {
   if (const auto* failed = std::get_if<failure>(&prepared))
     return fail(*failed);
   auto& start = std::get<etcd_start>(prepared);
-  if (!start.process.only_checks)
-    return check_and_run(start.process, start.spec, start.settings);
-  std::vector<tls_files> of_flags;
-  // The start itself creates those of --auto-tls and --peer-auto-tls.
-  for (const auto& files : {start.settings->client_tls, start.settings->peer_tls})
-    if (files && !files->etcd->self_signed)
-      of_flags.push_back(*files);
-  return only_check(start.process, start.spec, of_flags);
+  if (start.process.only_checks)
+    return only_check(start.process, start.spec, start.settings.get());
+  return check_and_run(start.process, start.spec, start.settings);
 }
 
 int run_command(int argc, const char* const* argv) {

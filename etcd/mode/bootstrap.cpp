@@ -22,13 +22,6 @@ namespace {
 /// By name.
 using peer_table = std::map<std::string, std::vector<std::string>>;
 
-std::vector<std::string> own_urls_of(const settings& resolved) {
-  auto urls = comma_separated(resolved.initial_peer_urls);
-  if (urls.empty())
-    urls.push_back(resolved.peer_listener.text);
-  return urls;
-}
-
 service_url checked_peer_url(const std::string& text) {
   const auto url = parse_peer_url(text);
   if (!url)
@@ -260,6 +253,13 @@ void apply_members(const Bootstrap& plan, cluster_spec& spec) {
   number_by_name(spec.nodes);
   // Members would admit a node without a vote even if it has no invitation.
   spec.nodes.front().votes = true;
+}
+
+std::vector<std::string> own_urls_of(const settings& resolved) {
+  auto urls = comma_separated(resolved.initial_peer_urls);
+  if (urls.empty())
+    urls.push_back(resolved.peer_listener.text);
+  return urls;
 }
 
 }  // namespace quorate::etcd_mode

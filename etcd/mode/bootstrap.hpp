@@ -16,6 +16,9 @@ namespace quorate::etcd_mode {
 /// Whether that file is readable, and has the revision that `plan` has imported or no writes at all.
 [[nodiscard]] bool is_imported(const std::string& data_dir, const Bootstrap& plan);
 
+/// The peer URLs that the flags advertise for this member.
+[[nodiscard]] std::vector<std::string> own_urls_of(const settings& resolved);
+
 /// As in etcd, the members in a data directory override the flags. Changes nothing. Throws `bad_setting`, also if etcd's
 /// log has writes that its database lacks.
 [[nodiscard]] Bootstrap plan_bootstrap(const settings& resolved);

@@ -29,8 +29,9 @@ status take_stored_name(etcd_mode::settings& resolved) {
 etcd_start start_for_check(const etcd_mode::flag_values& flags, etcd_mode::settings resolved) {
   std::error_code ignored;
   const std::filesystem::path root = resolved.data_dir;
+  const auto member = root / "member";
   // A used directory has its own list of members.
-  if (!std::filesystem::exists(root / "member", ignored) &&
+  if ((!std::filesystem::exists(member, ignored) || std::filesystem::is_empty(member, ignored)) &&
       !std::filesystem::exists(root / "identity", ignored))
     static_cast<void>(etcd_mode::plan_bootstrap(resolved));
   auto spec = etcd_mode::spec_of(flags, resolved, registered_names());

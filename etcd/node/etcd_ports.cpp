@@ -62,7 +62,23 @@ status load_etcd_certificates(booted_node& node, const etcd_mode::settings& want
   return failed ? failed : load_or_create(wanted.peer_tls, node.peer_tls);
 }
 
+status check_peer_ports(const etcd_mode::settings& wanted) {
+  const auto collide = [](const service_url& a, const service_url& b) {
+    return a.port != 0 && a.port == b.port &&
+           (a.host == b.host || a.host == "0.0.0.0" || b.host == "0.0.0.0");
+  };
+  for (const auto* others : {&wanted.client_listeners, &wanted.metrics_listeners})
+    if (const auto url = std::ranges::find_first_of(*others, wanted.peer_listeners, collide);
+        url != others->end())
+      return failure{errc::bad_config,
+                     url->text +
+                         " has the same port as --listen-peer-urls; give the peers a port of their own"};
+  return std::nullopt;
+}
+
 status bind_peer_and_http_ports(booted_node& node, const etcd_mode::settings& wanted) {
+  if (auto failed = check_peer_ports(wanted))
+    return failed;
   for (const auto& url : wanted.peer_listeners)
     if (auto failed = add_listener(node.peer_listeners, url, "other nodes", false))
       return failed;

@@ -11,6 +11,8 @@ namespace quorate {
 
 /// Also creates those of --auto-tls and --peer-auto-tls.
 [[nodiscard]] status load_etcd_certificates(booted_node& node, const etcd_mode::settings& wanted);
+/// Fails if peers would share an address with clients or metrics. Binds nothing.
+[[nodiscard]] status check_peer_ports(const etcd_mode::settings& wanted);
 [[nodiscard]] status bind_peer_and_http_ports(booted_node& node, const etcd_mode::settings& wanted);
 /// Also binds the URLs for metrics.
 [[nodiscard]] status bind_client_urls(booted_node& node, const etcd_mode::settings& wanted);

@@ -39,4 +39,16 @@ tls_context::result tls_context_of(const cluster_spec& spec, const std::string& 
   return made;
 }
 
+status check_expiries(const tls_context& tls, const std::string& owner, node_logger& log) {
+  const auto now = std::time(nullptr);
+  for (const auto& one : tls.expiries()) {
+    const auto line = owner + ": " + one.warning(now);
+    if (one.disables_node(now))
+      return failure{errc::bad_config, line};
+    if (one.needs_warning(now))
+      log.write(severity::warning, "node", line);
+  }
+  return std::nullopt;
+}
+
 }  // namespace quorate

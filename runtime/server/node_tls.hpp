@@ -2,6 +2,7 @@
 // Loads a node's certificates.
 #pragma once
 
+#include "runtime/log/node_logger.hpp"
 #include "runtime/spec/cluster_spec.hpp"
 #include "runtime/tls/tls_context.hpp"
 
@@ -12,5 +13,8 @@ namespace quorate {
 
 /// Returns the TLS context that the spec describes for this node, or null if the spec has no TLS.
 [[nodiscard]] tls_context::result tls_context_of(const cluster_spec& spec, const std::string& node);
+
+/// Fails if an expired certificate disables the node, and warns of those that expire soon. Each line begins with `owner`.
+[[nodiscard]] status check_expiries(const tls_context& tls, const std::string& owner, node_logger& log);
 
 }  // namespace quorate

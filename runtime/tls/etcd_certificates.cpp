@@ -19,6 +19,8 @@ namespace {
 /// A peer's principal is `node_prefix` and its hosts, with commas. No host is spelt like this.
 constexpr std::string_view any_peer_host = "*";
 
+using own_ssl_context = std::unique_ptr<SSL_CTX, pem::freed_by<SSL_CTX_free>>;
+
 failure unusable(const std::string& what) {
   const auto* reason = ERR_reason_error_string(ERR_peek_error());
   ERR_clear_error();
@@ -80,6 +82,18 @@ bool is_peer_for_host(std::string_view principal, const std::string& host) {
              [&](const std::string& one) { return one == any_peer_host || one == name || one == wildcard; });
 }
 
+status check_cipher_suites(const etcd_tls& rules) {
+  const own_ssl_context context{SSL_CTX_new(TLS_method())};
+  return context ? use_cipher_suites(context.get(), rules.cipher_suites) : unusable("TLS cannot be used");
+}
+
+status check_as_own_peer(const tls_files& files) {
+  const own_ssl_context context{SSL_CTX_new(TLS_method())};
+  etcd_certificates loaded;
+  const auto failed = context ? loaded.load(context.get(), files) : unusable("TLS cannot be used");
+  return failed ? failed : loaded.verify_own(context.get(), files);
+}
+
 status etcd_certificates::load(SSL_CTX* context, const tls_files& files) {
   rules_ = *files.etcd;
   asks_for_certificate_ =
@@ -114,6 +128,21 @@ status etcd_certificates::load(SSL_CTX* context, const tls_files& files) {
   }
   ERR_clear_error();
   return std::nullopt;
+}
+
+status etcd_certificates::verify_own(SSL_CTX* context, const tls_files& files) const {
+  auto* trusted = SSL_CTX_get_cert_store(context);
+  const auto authority = files.ca.empty() ? "the system's CAs" : files.ca;
+  if (auto failed = check_own_chain(context, trusted, stream_side::accepted, files.certificate, authority))
+    return failed;
+  auto* dialling = for_dialling_ ? for_dialling_.get() : context;
+  const auto& file = for_dialling_ ? rules_.dial_certificate : files.certificate;
+  if (auto failed = check_own_chain(dialling, trusted, stream_side::dialled, file, authority))
+    return failed;
+  STACK_OF(X509)* between = nullptr;
+  SSL_CTX_get0_chain_certs(dialling, &between);
+  const auto fault = fault_of(SSL_CTX_get0_certificate(dialling), between);
+  return fault.empty() ? status{} : failure{errc::bad_config, file + ": " + fault};
 }
 
 status etcd_certificates::load_revocations(const std::string& path) {

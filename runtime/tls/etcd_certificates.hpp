@@ -16,6 +16,9 @@ public:
   /// Loads the files into `context`. Returns one sentence that names the file or setting. \pre `files.etcd` is set
   [[nodiscard]] status load(SSL_CTX* context, const tls_files& files);
 
+  /// See `check_as_own_peer`. \pre `load` has succeeded with the same arguments
+  [[nodiscard]] status verify_own(SSL_CTX* context, const tls_files& files) const;
+
   /// Call it after the connection's other settings.
   void prepare(SSL* connection, stream_side side) const;
   /// Why a certificate with a valid chain is refused; empty if it is not.

@@ -31,4 +31,9 @@ struct etcd_tls {
 /// Whether the peer with this byte_stream::principal has a certificate for `host`, an address or name in its canonical spelling.
 [[nodiscard]] bool is_peer_for_host(std::string_view principal, const std::string& host);
 
+/// Fails if loading certificates would refuse the cipher suites.
+[[nodiscard]] status check_cipher_suites(const etcd_tls& rules);
+/// Returns why a member with the same CAs and rules would reject these peer certificates. \pre `files.etcd` is set
+[[nodiscard]] status check_as_own_peer(const tls_files& files);
+
 }  // namespace quorate

@@ -164,12 +164,19 @@ check_own_certificate(ssl_ctx_st* context, x509_store_st* trusted, bool is_node,
   if (!as_client.passed())
     return failure{errc::bad_config, as_client.explain(file, ca_file)};
   if (is_node)
-    if (const chain_check as_server{context, trusted, X509_PURPOSE_SSL_SERVER}; !as_server.passed())
-      return failure{errc::bad_config, as_server.explain(file, ca_file)};
+    if (auto failed = check_own_chain(context, trusted, stream_side::accepted, file, ca_file))
+      return std::move(*failed);
   if (const auto error = trial_handshake_error(context))
     return failure{errc::bad_config, file + " cannot be used with TLS 1.3 (" + *error +
                                          "): reissue it with a P-256, P-384, Ed25519 or RSA key"};
   return as_client.expiries();
+}
+
+status check_own_chain(ssl_ctx_st* context, x509_store_st* trusted, stream_side side, const std::string& file,
+                       const std::string& ca_file) {
+  const chain_check chain{context, trusted,
+                          side == stream_side::accepted ? X509_PURPOSE_SSL_SERVER : X509_PURPOSE_SSL_CLIENT};
+  return chain.passed() ? status{} : failure{errc::bad_config, chain.explain(file, ca_file)};
 }
 
 certificate_expiry expiry_of(const x509_st* certificate, certificate_role role) {

@@ -17,6 +17,10 @@ namespace quorate {
 check_own_certificate(ssl_ctx_st* context, x509_store_st* trusted, bool is_node, const std::string& file,
                       const std::string& ca_file);
 
+/// The same for one side of a connection, and without the handshake.
+[[nodiscard]] status check_own_chain(ssl_ctx_st* context, x509_store_st* trusted, stream_side side,
+                                     const std::string& file, const std::string& ca_file);
+
 [[nodiscard]] certificate_expiry expiry_of(const x509_st* certificate, certificate_role role);
 
 /// Returns the next certificate in a file of user CAs to expire, or the last one if all have expired.

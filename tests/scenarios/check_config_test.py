@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """node_runtime --check-config."""
+import functools
 import ssl
 import subprocess
 import time
@@ -17,6 +18,11 @@ def check(cluster, *options, change=("", ""), environment=None):
     command = [BUILD / "runtime/node_runtime", "--check-config", "--config-file=check.conf", *options]
     return subprocess.run(command, cwd=cluster.path, capture_output=True, text=True, env=environment,
                           timeout=TIMEOUT_SECONDS)
+
+
+def check_etcd(cluster, *flags):
+    command = [BUILD / "runtime/node_runtime", "etcd", "--check-config", "--data-dir=new", *flags]
+    return subprocess.run(command, cwd=cluster.path, capture_output=True, text=True, timeout=TIMEOUT_SECONDS)
 
 
 class CheckConfig(unittest.TestCase):
@@ -71,21 +77,49 @@ class CheckConfig(unittest.TestCase):
 
     def test_it_checks_the_flags_and_certificates_of_etcd_mode(self):
         with Cluster() as cluster:
-            def check_flags(*flags):
-                command = [BUILD / "runtime/node_runtime", "etcd", "--check-config", "--data-dir=new", *flags]
-                return subprocess.run(command, cwd=cluster.path, capture_output=True, text=True,
-                                      timeout=TIMEOUT_SECONDS)
-
+            check_flags = functools.partial(check_etcd, cluster)
             https = "--listen-client-urls=https://127.0.0.1:2379"
             files = [https, "--cert-file=certs/n1.pem", "--key-file=certs/n1.key"]
             self.assert_valid(check_flags(), "no certificates")
             self.assert_valid(check_flags(*files), "n1.pem")
-            self.assertEqual(check_flags(https, "--auto-tls").returncode, 0)
+            self.assertIn("valid; self-signed certificates were skipped", check_flags(https, "--auto-tls").stdout)
             self.assert_fault(check_flags(*files, "--key-file=certs/n2.key"), "n2.key")
             self.assert_fault(check_flags(*files, "--trusted-ca-file=none.pem"), "none.pem")
             self.assert_fault(check_flags(*files, "--cipher-suites=NOPE"), "NOPE")
             self.assert_fault(check_flags("--initial-cluster=other=http://127.0.0.1:2380"), "initial-cluster")
             self.assertFalse((cluster.path / "new").exists())
+
+    def test_etcd_mode_refuses_what_a_start_would(self):
+        with Cluster(1) as cluster:
+            (cluster.path / "new/member").mkdir(parents=True)
+            for flags, pattern in (
+                    ("--initial-cluster=other=http://127.0.0.1:2380", "initial-cluster"),
+                    ("--listen-client-urls=https://127.0.0.1:2379 --auto-tls --cipher-suites=NOPE", "NOPE"),
+                    ("--listen-client-urls=http://localhost:2380", "same port"),
+                    ("--listen-metrics-urls=http://0.0.0.0:2380", "same port")):
+                with self.subTest(flags):
+                    self.assert_fault(check_etcd(cluster, *flags.split()), pattern)
+            self.assert_valid(check_etcd(cluster, "--listen-client-urls=http://127.0.0.2:2380"), "")
+
+    def test_etcd_mode_warns_of_certificates_that_others_would_reject(self):
+        with Cluster(1) as cluster, Cluster(1) as other:
+            foreign = other.path / "certs"
+            usual = ["--listen-client-urls=https://0.0.0.0:2379", "--listen-peer-urls=https://127.0.0.1:2380"]
+            for prefix in "--", "--peer-":
+                usual += [f"{prefix}cert-file=certs/n1.pem", f"{prefix}key-file=certs/n1.key",
+                          f"{prefix}trusted-ca-file=certs/ca.pem"]
+            self.assert_valid(check_etcd(cluster, *usual, f"--trusted-ca-file={foreign}/ca.pem"), "n1.pem")
+            for flags, pattern in (
+                    (["--advertise-client-urls=https://127.0.0.9:2379"], "host 127.0.0.9, so clients"),
+                    (["--initial-advertise-peer-urls=https://127.0.0.9:2380"], "host 127.0.0.9, so peers"),
+                    ([f"--peer-trusted-ca-file={foreign}/ca.pem"], ": certs/n1.pem is not signed by"),
+                    ([f"--peer-client-cert-file={foreign}/n1.pem", f"--peer-client-key-file={foreign}/n1.key"],
+                     "/certs/n1.pem is not signed by"),
+                    (["--peer-cert-allowed-cn=other"], "common name .* is not allowed")):
+                with self.subTest(flags):
+                    result = check_etcd(cluster, *usual, *flags)
+                    self.assertEqual(result.returncode, 0)
+                    self.assertRegex(result.stderr, f"^warning: [^\n]*{pattern}[^\n]*\n$")
 
     def test_a_certificate_that_ends_soon_is_a_warning_and_later_a_fault(self):
         with Cluster(1) as cluster:
