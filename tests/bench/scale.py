@@ -137,6 +137,8 @@ class Bench:
         settings = {"shards": shards, "replicas": REPLICAS}
         self.nodes[0].ok("PUT", f"/keyspaces/{KEYSPACE}?timeout_ms=60000", settings)
         self.wait_until_balanced()
+        # A stable shard may still be starting, for longer than a short load runs. A scan waits for each.
+        self.nodes[0].ok("GET", f"/keyspaces/{KEYSPACE}/kv?wait&timeout_ms=60000")
 
     def wait_until_balanced(self) -> None:
         def is_balanced(shards: list[dict[str, Any]]) -> bool:
