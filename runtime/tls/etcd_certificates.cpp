@@ -133,16 +133,18 @@ status etcd_certificates::load(SSL_CTX* context, const tls_files& files) {
 status etcd_certificates::verify_own(SSL_CTX* context, const tls_files& files) const {
   auto* trusted = SSL_CTX_get_cert_store(context);
   const auto authority = files.ca.empty() ? "the system's CAs" : files.ca;
-  if (auto failed = check_own_chain(context, trusted, stream_side::accepted, files.certificate, authority))
-    return failed;
-  auto* dialling = for_dialling_ ? for_dialling_.get() : context;
-  const auto& file = for_dialling_ ? rules_.dial_certificate : files.certificate;
-  if (auto failed = check_own_chain(dialling, trusted, stream_side::dialled, file, authority))
-    return failed;
-  STACK_OF(X509)* between = nullptr;
-  SSL_CTX_get0_chain_certs(dialling, &between);
-  const auto fault = fault_of(SSL_CTX_get0_certificate(dialling), between);
-  return fault.empty() ? status{} : failure{errc::bad_config, file + ": " + fault};
+  for (const auto side : {stream_side::accepted, stream_side::dialled}) {
+    const auto is_separate = side == stream_side::dialled && for_dialling_;
+    auto* holder = is_separate ? for_dialling_.get() : context;
+    const auto& file = is_separate ? rules_.dial_certificate : files.certificate;
+    if (auto failed = check_own_chain(holder, trusted, side, file, authority))
+      return failed;
+    STACK_OF(X509)* between = nullptr;
+    SSL_CTX_get0_chain_certs(holder, &between);
+    if (const auto fault = fault_of(SSL_CTX_get0_certificate(holder), between); !fault.empty())
+      return failure{errc::bad_config, std::string{file}.append(": ").append(fault)};
+  }
+  return std::nullopt;
 }
 
 status etcd_certificates::load_revocations(const std::string& path) {

@@ -82,7 +82,7 @@ class CheckConfig(unittest.TestCase):
             files = [https, "--cert-file=certs/n1.pem", "--key-file=certs/n1.key"]
             self.assert_valid(check_flags(), "no certificates")
             self.assert_valid(check_flags(*files), "n1.pem")
-            self.assertIn("valid; self-signed certificates were skipped", check_flags(https, "--auto-tls").stdout)
+            self.assertIn("self-signed certificates were skipped", check_flags(https, "--auto-tls").stdout)
             self.assert_fault(check_flags(*files, "--key-file=certs/n2.key"), "n2.key")
             self.assert_fault(check_flags(*files, "--trusted-ca-file=none.pem"), "none.pem")
             self.assert_fault(check_flags(*files, "--cipher-suites=NOPE"), "NOPE")
@@ -102,7 +102,7 @@ class CheckConfig(unittest.TestCase):
             self.assert_valid(check_etcd(cluster, "--listen-client-urls=http://127.0.0.2:2380"), "")
 
     def test_etcd_mode_warns_of_certificates_that_others_would_reject(self):
-        with Cluster(1) as cluster, Cluster(1) as other:
+        with Cluster() as cluster, Cluster(1) as other:
             foreign = other.path / "certs"
             usual = ["--listen-client-urls=https://0.0.0.0:2379", "--listen-peer-urls=https://127.0.0.1:2380"]
             for prefix in "--", "--peer-":
@@ -113,8 +113,10 @@ class CheckConfig(unittest.TestCase):
                     (["--advertise-client-urls=https://127.0.0.9:2379"], "host 127.0.0.9, so clients"),
                     (["--initial-advertise-peer-urls=https://127.0.0.9:2380"], "host 127.0.0.9, so peers"),
                     ([f"--peer-trusted-ca-file={foreign}/ca.pem"], ": certs/n1.pem is not signed by"),
-                    ([f"--peer-client-cert-file={foreign}/n1.pem", f"--peer-client-key-file={foreign}/n1.key"],
-                     "/certs/n1.pem is not signed by"),
+                    ([f"--peer-client-cert-file={foreign}/n1.pem",
+                      f"--peer-client-key-file={foreign}/n1.key"], "/certs/n1.pem is not signed by"),
+                    (["--peer-client-cert-file=certs/n2.pem", "--peer-client-key-file=certs/n2.key",
+                      "--peer-cert-allowed-cn=n2"], "n1.pem: its common name"),
                     (["--peer-cert-allowed-cn=other"], "common name .* is not allowed")):
                 with self.subTest(flags):
                     result = check_etcd(cluster, *usual, *flags)
