@@ -16,7 +16,7 @@ ordinary=$(realpath -m -- "$1")
 optimized=$(realpath -m -- "$2")
 suites=("${@:3}")
 ((${#suites[@]})) || suites=(smoke_test scenarios_test scenarios_timed_test process_test process_timed_test released_test docs_test
-  power_test fire_test samples_test api_test quickstart_test lifecycle_test mixed_cluster)
+  power_test fire_test samples_test samples_timed_test api_test quickstart_test lifecycle_test mixed_cluster)
 programs=(runtime/node_runtime runtime/quorate tests/scenarios/actor_node/actor_node)
 
 [[ -f $ordinary/CTestTestfile.cmake ]] || refuse "$ordinary is not a build with tests; run cmake --preset release"

@@ -86,32 +86,51 @@ std::string text_of(std::uint64_t seed, std::size_t count) {
   return out;
 }
 
+words write_texts(const stage& s) {
+  words files;
+  for (std::uint64_t i = 0; i < 8; ++i) {
+    files.push_back(s.files.path() / ("text" + std::to_string(i)));
+    std::ofstream{files.back()} << text_of(i + 1, full_run() ? 60'000 : 6'000);
+  }
+  return files;
+}
+
 double seconds_in(const std::string& json) {
   return std::strtod(json.c_str() + json.find("\"seconds\":") + 10, nullptr);
 }
 
 }  // namespace
 
+TEST_CASE("map_reduce is faster with four workers than with one" * doctest::test_suite("timed")) {
+  stage s;
+  const std::string program = built_file("samples/map_reduce/map_reduce");
+  const auto seconds_of = [&](const std::string& job) {
+    auto arguments = write_texts(s);
+    arguments.insert(arguments.begin(), {"run", job, "--json", "--wait-ms=250"});
+    return seconds_in(s.output_of(program, arguments));
+  };
+  const auto first = s.begin(program, {"work"});
+  const auto one = seconds_of("slow");
+  const auto second = s.begin(program, {"work"});
+  const auto third = s.begin(program, {"work"});
+  const auto fourth = s.begin(program, {"work"});
+  CHECK(seconds_of("fast") < one);
+}
+
 TEST_CASE("map_reduce finds what one process finds, though a worker and a node are killed") {
   stage s;
-  words files;
-  for (std::uint64_t i = 0; i < 8; ++i) {
-    files.push_back(s.files.path() / ("text" + std::to_string(i)));
-    std::ofstream{files.back()} << text_of(i + 1, full_run() ? 60'000 : 6'000);
-  }
+  const auto files = write_texts(s);
   const std::string program = built_file("samples/map_reduce/map_reduce");
   const auto with = [&](words first, const words& list) {
     first.insert(first.end(), list.begin(), list.end());
     return first;
   };
   auto doomed = s.begin(program, {"work"});
-  const auto one = s.output_of(program, with({"run", "slow", "--json", "--wait-ms=250"}, files));
   auto second = s.begin(program, {"work"});
   auto third = s.begin(program, {"work"});
   auto fourth = s.begin(program, {"work"});
-  const auto four = s.output_of(program, with({"run", "fast", "--json", "--wait-ms=250"}, files));
-  std::printf("map_reduce: %.2f s with one worker, %.2f s with four\n", seconds_in(one), seconds_in(four));
-  CHECK(seconds_in(four) < seconds_in(one));
+  // The workers connect meanwhile, so that the first kill finds them busy.
+  CHECK(!s.output_of(program, with({"run", "first", "--wait-ms=250"}, files)).empty());
   for (const std::string function : {"word_count", "inverted_index"}) {
     std::thread trouble{[&] {
       std::this_thread::sleep_for(500ms);
