@@ -22,8 +22,11 @@ constexpr std::string_view nobody_known = "\n";
 
 }  // namespace
 
-struct client::shared : network_session {
-  using network_session::network_session;
+/// Not a subclass: the session's threads make virtual calls on it while a subclass would still be under construction.
+struct client::shared {
+  explicit shared(client_options options) : session(std::move(options)) {}
+
+  network_session session;
 };
 
 client::client(client_options options) : shared_(std::make_shared<shared>(std::move(options))) {}
@@ -33,15 +36,15 @@ client::~client() {
 }
 
 bool client::on_own_thread() const {
-  return callback_thread_of == shared_.get();
+  return callback_thread_of == &shared_->session;
 }
 
 void client::check_may_block() const {
-  reject_wait_in_callback(shared_.get());
+  reject_wait_in_callback(&shared_->session);
 }
 
 void client::warn(const std::string& message) const {
-  shared_->warn(message);
+  shared_->session.warn(message);
 }
 
 void client::submit(std::string key, payload body, std::string idempotency, callback done) {
@@ -52,8 +55,8 @@ void client::submit_to(shard_selector part, std::string key, payload body, std::
                        callback done) {
   if (!idempotency.empty())
     idempotency.insert(0, nobody_known);
-  shared_->submit(backend::request{false, std::move(key), std::move(body), std::move(done),
-                                   std::move(idempotency), true, std::move(part)});
+  shared_->session.submit(backend::request{false, std::move(key), std::move(body), std::move(done),
+                                           std::move(idempotency), true, std::move(part)});
 }
 
 client::answer client::settle(const std::string& key, const payload& body, std::string idempotency) {
@@ -73,7 +76,7 @@ client::answer client::settle_in(const shard_selector& part, const std::string& 
     const auto open =
         a.code == errc::unknown_outcome || a.code == errc::session_expired || never_ordered(a.code);
     // No node has ever been reached, and each has said why: that is no outage.
-    if (shared_->never_reached())
+    if (shared_->session.never_reached())
       return a;
     // These are decided before the idempotency key is looked up, so they say nothing about earlier attempts.
     const auto rejected = a.code == errc::shutting_down || a.code == errc::forbidden ||
@@ -91,7 +94,7 @@ client::answer client::settle_in(const shard_selector& part, const std::string& 
 }
 
 void client::query(std::string request, callback done, consistency wanted) {
-  shared_->submit(backend::request{
+  shared_->session.submit(backend::request{
       true, {}, payload{std::move(request)}, std::move(done), {}, wanted == consistency::linearizable});
 }
 
@@ -107,7 +110,7 @@ void client::check() {
   for (auto warned = false;; std::this_thread::sleep_for(check_pause)) {
     // Whatever is answered to it: somebody was there.
     const auto a = ask(key_value_service, {}, consistency::local);
-    if (a.code == errc::shutting_down || shared_->never_reached())
+    if (a.code == errc::shutting_down || shared_->session.never_reached())
       throw std::runtime_error{std::string{a.body.view()}};
     if (!never_ordered(a.code))
       return;
@@ -117,15 +120,15 @@ void client::check() {
 }
 
 std::uint64_t client::follow(service_id service, std::optional<std::uint64_t> from, follower told) {
-  return shared_->follow({service, from.value_or(0), !from}, std::move(told));
+  return shared_->session.follow({service, from.value_or(0), !from}, std::move(told));
 }
 
 void client::unfollow(std::uint64_t stream) {
-  shared_->unfollow(stream);
+  shared_->session.unfollow(stream);
 }
 
 void client::close() {
-  shared_->close();
+  shared_->session.close();
 }
 
 keyspace_client client::keyspace(std::string name) {
@@ -164,13 +167,13 @@ client::answer keyspace_client::settle(const std::string& key, const payload& bo
 
 void keyspace_client::query(std::string key, std::string request, client::callback done,
                             client::consistency wanted) const {
-  client_->shared_->submit(backend::request{true,
-                                            std::move(key),
-                                            payload{std::move(request)},
-                                            std::move(done),
-                                            {},
-                                            wanted == client::consistency::linearizable,
-                                            part_});
+  client_->shared_->session.submit(backend::request{true,
+                                                    std::move(key),
+                                                    payload{std::move(request)},
+                                                    std::move(done),
+                                                    {},
+                                                    wanted == client::consistency::linearizable,
+                                                    part_});
 }
 
 client::answer keyspace_client::ask(std::string key, std::string request, client::consistency wanted) const {
@@ -183,17 +186,17 @@ client::answer keyspace_client::ask(std::string key, std::string request, client
 
 std::uint64_t keyspace_client::follow(service_id service, std::optional<std::uint64_t> from,
                                       client::follower told) const {
-  return client_->shared_->follow({service, from.value_or(0), !from}, std::move(told), part_);
+  return client_->shared_->session.follow({service, from.value_or(0), !from}, std::move(told), part_);
 }
 
 std::uint64_t keyspace_client::follow_key(service_id service, std::uint64_t from, key_filter only,
                                           client::follower told) const {
-  return client_->shared_->follow({.service = service, .from = from, .only_key = std::move(only)},
-                                  std::move(told), part_);
+  return client_->shared_->session.follow({.service = service, .from = from, .only_key = std::move(only)},
+                                          std::move(told), part_);
 }
 
 void keyspace_client::describe(std::function<void(const keyspace_description&)> done) const {
-  client_->shared_->describe(part_.keyspace, std::move(done));
+  client_->shared_->session.describe(part_.keyspace, std::move(done));
 }
 
 keyspace_description keyspace_client::describe() const {
