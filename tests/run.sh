@@ -139,7 +139,7 @@ is_selected() {
     return
   fi
   case "$preset" in
-    tsan) [[ $1 =~ ^(actors|runtime|process)_ ]] || return 1 ;;
+    tsan) [[ $1 =~ ^(actors_|runtime_|process_|api_test) ]] || return 1 ;;
     asan) [[ $3 != *tooling* && ( -z $stage || $3 != *search* ) ]] || return 1 ;;
   esac
   case "$stage" in

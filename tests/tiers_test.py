@@ -73,7 +73,7 @@ class Tiers(unittest.TestCase):
 
     def test_sanitizers_run_real_nodes(self):
         for option in ("--asan", "--tsan"):
-            self.assertLessEqual({"process_test", "process_timed_test", "runtime_quick_test"},
+            self.assertLessEqual({"process_test", "process_timed_test", "runtime_quick_test", "api_test"},
                                  set(selected(option)))
             self.assertNotIn("package_test", selected(option))
 
