@@ -49,6 +49,8 @@ readonly caf_source=actor-framework=0.18.7-1~exp1
 readonly caf_url=${CAF_URL:-https://github.com/actor-framework/actor-framework/archive/$caf_version.tar.gz}
 # Debian's source tarball is the upstream archive, byte for byte.
 readonly caf_sha256=d5c3abe8fd67a729aab1baeece10367637d903ba335f4c79378bcadfbcd34552
+# Marks a build that has all patches of unpack_caf; rename it when one is added. Other releases share the cache.
+readonly caf_patches=.patches-1
 
 here=$(dirname "$0")
 
@@ -304,6 +306,9 @@ unpack_caf() {
     -exec sed -i '/^#pragma once/a #include <cstdint>' {} +
   # In C++23, Clang instantiates the destructor of this unique_ptr before its type is complete.
   sed -i 's/unique_ptr<config_value>/shared_ptr<config_value>/' "$source/libcaf_core/caf/config_value_reader.hpp"
+  # Every received message uses this cache. It must outlive a client that one of the program's globals holds.
+  sed -i 's/^\(std::unordered_set<dyn_type_id_list>\) type_id_list_cache;/auto\& type_id_list_cache = *new \1;/' \
+    "$source/libcaf_core/src/detail/type_id_list_builder.cpp"
 }
 
 build_caf() {
@@ -325,14 +330,13 @@ build_caf() {
     tail -n 30 "$log" >&2
     die "CAF $caf_version did not build; its last lines are above."
   }
+  : >"$prefix/$caf_patches"
   echo "$caf_sha256" >"$prefix/.complete"
   say "CAF $caf_version was built in $SECONDS s and is kept in $prefix."
 }
 
 complete() {
-  [[ "$(cat "$prefix/.complete" 2>/dev/null)" == "$caf_sha256" ]] || return 1
-  # Earlier releases share the cache, and do not patch this header. Only Clang needs the patch.
-  [[ $compiler != clang-* ]] || ! grep -qs 'unique_ptr<config_value>' "$prefix/include/caf/config_value_reader.hpp"
+  [[ "$(cat "$prefix/.complete" 2>/dev/null)" == "$caf_sha256" && -f $prefix/$caf_patches ]]
 }
 
 # ----------------------------------------------------------------------------------------------------

@@ -27,6 +27,7 @@ CAF_FILES = {
                       "project(caf NONE)\ninstall(FILES marker DESTINATION .)\n",
     "marker": "",
     "libcaf_core/src/binary_serializer.cpp": "",
+    "libcaf_core/src/detail/type_id_list_builder.cpp": "",
     "libcaf_core/caf/config_value_reader.hpp": "",
     "libcaf_io/src/io/network/native_socket.cpp": "",
 }
@@ -156,6 +157,12 @@ class SetupTest(unittest.TestCase):
     def test_upstream_replaces_a_wrong_file_from_the_mirror(self) -> None:
         self.mock_apt("echo wrong >actor-framework_0.orig.tar.gz")
         self.assertIn("sha256", self.assert_builds_caf(QUORATE_SKIP_PACKAGES="1"))
+
+    def test_a_cached_caf_is_rebuilt_only_if_it_lacks_a_patch(self) -> None:
+        prefix = Path(self.run_setup().stdout.strip())
+        self.assertNotIn("Building CAF", self.assert_builds_caf())
+        next(prefix.glob(".patches-*")).unlink()
+        self.assertIn("Building CAF", self.assert_builds_caf())
 
     def test_a_changed_archive_is_rejected(self) -> None:
         self.files["/caf.tar.gz"] = archive(CAF_FILES | {"marker": "changed"})
