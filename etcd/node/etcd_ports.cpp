@@ -63,9 +63,12 @@ status load_etcd_certificates(booted_node& node, const etcd_mode::settings& want
 }
 
 status check_peer_ports(const etcd_mode::settings& wanted) {
-  const auto collide = [](const service_url& a, const service_url& b) {
-    return a.port != 0 && a.port == b.port &&
-           (a.host == b.host || a.host == "0.0.0.0" || b.host == "0.0.0.0");
+  const auto collide = [](const service_url& other, const service_url& peer) {
+    // Peers bind first. Beside their IPv6 address, 0.0.0.0 takes only IPv4.
+    const auto covers_peer =
+        other.host == "::" || (other.host == "0.0.0.0" && peer.host.find(':') == std::string::npos);
+    return peer.port != 0 && peer.port == other.port &&
+           (peer.host == other.host || is_wildcard(peer.host) || covers_peer);
   };
   for (const auto* others : {&wanted.client_listeners, &wanted.metrics_listeners})
     if (const auto url = std::ranges::find_first_of(*others, wanted.peer_listeners, collide);
@@ -77,8 +80,6 @@ status check_peer_ports(const etcd_mode::settings& wanted) {
 }
 
 status bind_peer_and_http_ports(booted_node& node, const etcd_mode::settings& wanted) {
-  if (auto failed = check_peer_ports(wanted))
-    return failed;
   for (const auto& url : wanted.peer_listeners)
     if (auto failed = add_listener(node.peer_listeners, url, "other nodes", false))
       return failed;
