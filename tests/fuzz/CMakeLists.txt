@@ -4,7 +4,7 @@
 file(GLOB targets CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/*targets.cpp" "${CMAKE_CURRENT_SOURCE_DIR}/*target.cpp")
 
 # Both programs link the libraries whose headers the targets include, and cmake/arrows adds their dependencies. So the
-# fuzzer builds only part of the runtime, and linking the test shows that this part is complete.
+# fuzzer builds only part of the runtime.
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${targets})
 set(libraries "")
 foreach(source IN LISTS targets)
