@@ -52,9 +52,11 @@ add_dependencies(process_test node_programs own_node actor_node)
 # The public API, in a program of its own: it registers CAF's types before main.
 quorate_test(api quorate::testing)
 add_executable(host_program host_program/main.cpp)
+add_executable(global_client host_program/global_client.cpp)
 target_link_libraries(host_program PRIVATE quorate::quorate)
-quorate_compile_quickly(host_program)
-add_dependencies(api_test node_runtime quorate_command host_program)
+target_link_libraries(global_client PRIVATE quorate::core)
+quorate_compile_quickly(host_program global_client)
+add_dependencies(api_test node_runtime quorate_command host_program global_client)
 
 # Questions, callers and workflows, on the deterministic coordinator.
 quorate_test(workflows quorate::testing_core)

@@ -210,10 +210,15 @@ private:
   std::string rejection_;
 };
 
+SSL_CTX* new_context() {
+  // Only the first use of OpenSSL can choose this. See tls_material::load.
+  OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
+  return SSL_CTX_new(TLS_client_method());
+}
+
 }  // namespace
 
-client_tls::client_tls(credentials files)
-    : files_(std::move(files)), context_(SSL_CTX_new(TLS_client_method()), SSL_CTX_free) {
+client_tls::client_tls(credentials files) : files_(std::move(files)), context_(new_context(), SSL_CTX_free) {
   auto* context = context_.get();
   require_loaded(context != nullptr, "TLS cannot be initialized");
   SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);

@@ -167,25 +167,8 @@ void on_host_exit(int status, void* /*unused*/) {
   ::_exit(status);
 }
 
-/// The thread-local objects of the thread that exits are destroyed before any static object. So on the main thread,
-/// this also precedes the statics that were created after `on_host_exit` was registered.
-struct main_thread_exit {
-  // CAF's thread-local reference to its logger must be older than this object, so that it is destroyed later.
-  main_thread_exit() { static_cast<void>(caf::logger::current_logger()); }
-  ~main_thread_exit() {
-    // Otherwise CAF 0.18.7 releases that reference twice if a global holds the program's actor system.
-    const logger_release release;
-    stop_hosted_nodes();
-  }
-};
-
-[[maybe_unused]] const bool main_thread_is_watched = [] {
-  // Another thread may load this code as part of a shared library.
-  if (::gettid() != ::getpid())
-    return false;
-  [[maybe_unused]] static thread_local const main_thread_exit watch;
-  return true;
-}();
+/// On the main thread, the stop also precedes the statics that were created after `on_host_exit` was registered.
+[[maybe_unused]] const bool main_thread_is_watched = release_logger_at_exit([] { stop_hosted_nodes(); });
 
 }  // namespace
 

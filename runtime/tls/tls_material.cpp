@@ -194,6 +194,8 @@ tls_material::~tls_material() {
 }
 
 tls_material::result tls_material::load(const tls_files& files, const std::string& cluster) {
+  // A client that a global holds still uses OpenSSL after the exit handlers have run.
+  OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
   const std::shared_ptr<tls_material> out{new tls_material{cluster}};
   auto* context = out->context_;
   if (context == nullptr)

@@ -5,6 +5,8 @@
 
 #include <caf/logger.hpp>
 
+#include <unistd.h>
+
 namespace quorate {
 
 /// CAF gives a thread a reference to an actor system's logger when the thread constructs the system, spawns an
@@ -17,5 +19,24 @@ public:
   logger_release(const logger_release&) = delete;
   logger_release& operator=(const logger_release&) = delete;
 };
+
+/// Has the main thread call `last_work` and release its logger when it exits, before any static object is destroyed.
+/// Otherwise CAF 0.18.7 releases that reference twice if a global uses an actor system in its destructor.
+/// Call it before `main`. Returns false, and does nothing, on another thread, which may load a shared library.
+template <class LastWork>
+bool release_logger_at_exit(LastWork /*last_work*/) {
+  struct at_exit {
+    // CAF's thread-local reference must be older than this object, so that it is destroyed later.
+    at_exit() { static_cast<void>(caf::logger::current_logger()); }
+    ~at_exit() {
+      const logger_release release;
+      LastWork{}();
+    }
+  };
+  if (::gettid() != ::getpid())
+    return false;
+  [[maybe_unused]] static thread_local const at_exit watch;
+  return true;
+}
 
 }  // namespace quorate

@@ -33,6 +33,10 @@ TEST_CASE("a program with the usual type IDs ends cleanly while globals hold a n
   CHECK(outcome_of("exit-from-thread") == "1 exit:0");
 }
 
+TEST_CASE("the destructor of a global can use a TLS client, whether it was given a peer address or a URL") {
+  CHECK(outcome_of("tls-client-programs") == "1 2 3 child:0 4 5 child:0 6 exit:0");
+}
+
 TEST_CASE("an exit stops the node before static objects are destroyed, however long a pool may drain") {
   CHECK(outcome_of("call-stays-open") == "1 2 stopped exit:0");
 }

@@ -4,7 +4,8 @@
 #include "quorate/node.hpp"
 #include "quorate/process.hpp"
 #include "quorate/remote_cluster.hpp"
-#include "quorate/replicate.hpp"
+#include "runtime/tls/certificates.hpp"
+#include "tests/host_program/counter.hpp"
 
 #include <caf/actor_system_config.hpp>
 #include <caf/init_global_meta_objects.hpp>
@@ -19,30 +20,11 @@
 #include <iostream>
 #include <thread>
 
-namespace host {
-
-struct Add {
-  std::int64_t amount = 0;
-  QUORATE_FIELDS(Add, amount)
-};
-
-}  // namespace host
-
-CAF_BEGIN_TYPE_ID_BLOCK(host, first_custom_type_id)
-CAF_ADD_TYPE_ID(host, (host::Add))
-CAF_END_TYPE_ID_BLOCK(host)
-
 namespace {
 
 using namespace std::chrono_literals;
-
-struct counter {
-  [[nodiscard]] std::int64_t on(const host::Add& add, quorate::state& state) const {
-    auto total = state.value<std::int64_t>("total");
-    total.put(total.get_or() + add.amount);
-    return total.get_or();
-  }
-};
+using host::add;
+using host::counter;
 
 struct adder {
   using handle = caf::typed_actor<caf::result<std::int64_t>(host::Add)>;
@@ -61,11 +43,6 @@ void start() {
   node = std::make_unique<quorate::embedded_node>(
       *actors, spec, quorate::node_options{.name = "n1", .data_dir = "data/", .handles = {.timeout = 60s}},
       quorate::replicate<counter, host::Add>("counter"));
-}
-
-void add(quorate::cluster_access& cluster) {
-  const auto total = cluster.call(cluster.actor<counter, host::Add>("counter"), host::Add{1});
-  std::cout << (total ? std::to_string(*total) : quorate::error_message(total.error())) << ' ' << std::flush;
 }
 
 void report_end_of(pid_t child) {
@@ -160,6 +137,20 @@ int keep_context(const std::string& port, const std::string& http_port) {
   return code;
 }
 
+void use_tls() {
+  if (quorate::make_authority("ca", spec.name) ||
+      quorate::issue_certificate("ca", "n1", {"spiffe://host/node/n1", {"127.0.0.1"}}) ||
+      quorate::issue_certificate("ca", "admin", {"spiffe://host/user/admin", {}}))
+    throw std::runtime_error{"no certificates"};
+  spec.tls = {"ca.pem", "n1.pem", "n1.key"};
+}
+
+/// Runs global_client, which is beside this program.
+void run_client_program(const std::string& nodes) {
+  const auto program = std::filesystem::read_symlink("/proc/self/exe").replace_filename("global_client");
+  report_end_of(fork_and_exit([&] { ::execl(program.c_str(), "global_client", nodes.c_str(), nullptr); }));
+}
+
 void run(std::string_view scenario) {
   if (scenario == "client") {
     client = std::make_unique<quorate::remote_cluster>(
@@ -167,6 +158,9 @@ void run(std::string_view scenario) {
                                          .cluster = spec.name,
                                          .handles = {.timeout = 60s}});
     add(*client);
+  } else if (scenario == "tls-client-programs") {
+    run_client_program("127.0.0.1:" + std::to_string(spec.nodes[0].port));
+    run_client_program("https://127.0.0.1:" + std::to_string(spec.nodes[0].http_port));
   } else if (scenario == "exit-from-thread") {
     // CAF cannot destroy an actor system while another thread that has used it lives.
     static_cast<void>(actors.release());
@@ -215,6 +209,8 @@ int main(int argc, char** argv) try {
   member.host = "127.0.0.1";
   member.port = static_cast<std::uint16_t>(std::stoi(argv[2]));
   member.http_port = static_cast<std::uint16_t>(std::stoi(argv[3]));
+  if (std::string_view{argv[1]}.starts_with("tls-"))
+    use_tls();
   start();
   add(*node);
   run(argv[1]);
