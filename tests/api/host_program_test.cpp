@@ -34,7 +34,7 @@ TEST_CASE("a program with the usual type IDs ends cleanly while globals hold a n
 }
 
 TEST_CASE("the destructor of a global can use a TLS client, whether it was given a peer address or a URL") {
-  CHECK(outcome_of("tls-client-programs") == "1 2 3 child:0 4 5 child:0 6 exit:0");
+  CHECK(outcome_of("tls-client-programs") == "1 2 3 4 child:0 5 6 7 child:0 8 exit:0");
 }
 
 TEST_CASE("an exit stops the node before static objects are destroyed, however long a pool may drain") {
