@@ -51,7 +51,8 @@ TEST_CASE("nobody else may read anything below a data directory, whatever the um
   for (int i = 0; i < 1'200; ++i)
     REQUIRE(n1.post("/append_log", append_text("k", std::string(2'000, 'x'))));
   REQUIRE(third.start());
-  REQUIRE(third.wait_healthy());
+  // This includes the copy of the snapshot, which can take over 15 s under ThreadSanitizer.
+  REQUIRE(third.wait_healthy(std::chrono::seconds{60}));
   auto n3 = cluster.client(3, std::chrono::seconds{70});
   const auto page = n3.get("/log?limit=1&wait=true&timeout_ms=60000");
   REQUIRE(page);
