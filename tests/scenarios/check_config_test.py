@@ -96,13 +96,13 @@ class CheckConfig(unittest.TestCase):
                     ("--initial-cluster=other=http://127.0.0.1:2380", "initial-cluster"),
                     ("--listen-client-urls=https://127.0.0.1:2379 --auto-tls --cipher-suites=NOPE", "NOPE"),
                     ("--listen-client-urls=http://localhost:2380", "same port"),
-                    ("--listen-client-urls=http://[::]:2380", "same port"),
+                    ("--listen-client-urls=https://[::]:2380 --auto-tls", "same port"),
                     ("--listen-metrics-urls=http://0.0.0.0:2380", "same port")):
                 with self.subTest(flags):
                     self.assert_fault(check_etcd(cluster, *flags.split()), pattern)
             self.assert_valid(check_etcd(cluster, "--listen-client-urls=http://127.0.0.2:2380"), "")
             self.assert_valid(check_etcd(cluster, "--listen-peer-urls=http://[::1]:2380",
-                                         "--listen-client-urls=http://0.0.0.0:2380"), "")
+                                         "--listen-client-urls=https://0.0.0.0:2380", "--auto-tls"), "")
 
     def test_etcd_mode_warns_of_certificates_that_others_would_reject(self):
         with Cluster() as cluster, Cluster(1) as other:
