@@ -54,6 +54,15 @@ template <class T>
   }
 }
 
+namespace detail {
+/// Caches `message_name`. The string is never destroyed, because the destructor of a global may send a message.
+template <class T>
+[[nodiscard]] std::string_view cached_message_name() {
+  static const auto& name = *new std::string{message_name<T>()};
+  return name;
+}
+}  // namespace detail
+
 /// Encodes a value. Throws std::invalid_argument if its `inspect` fails, if it is nested more than 100 levels
 /// deep, or if a Protobuf message lacks a required field.
 template <class T>

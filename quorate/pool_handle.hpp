@@ -43,8 +43,7 @@ struct pool_handle<Pool, caf::typed_actor<caf::result<Responses>(Messages)...>> 
 
   template <class Message>
   static actor_request encode(const std::string& pool, const Message& message) {
-    // Never destroyed, because the destructor of a global may send a message.
-    static const auto& name = *new std::string{message_name<Message>()};
+    const auto name = cached_message_name<Message>();
     const auto key = message_key<Pool>(message);
     return make_actor_request({pool, name, key, encode_value(message)}, false);
   }

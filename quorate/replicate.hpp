@@ -71,8 +71,7 @@ constexpr bool lacks_key() {
 template <class Class, class Message>
 [[nodiscard]] actor_request encode_request(std::string_view actor, const Message& message) {
   static_assert(handles<Class, Message>, "quorate: the actor has no `on(const Message&, state&) const`");
-  // Never destroyed, because the destructor of a global may send a message.
-  static const auto& name = *new std::string{message_name<Message>()};
+  const auto name = detail::cached_message_name<Message>();
   const auto key = message_key<Class>(message);
   return make_actor_request({actor, name, key, encode_value(message)}, handles_query<Class, Message>);
 }

@@ -29,7 +29,7 @@ constexpr std::chrono::milliseconds backoff_max{1'000};
 constexpr duration suspect_after = std::chrono::seconds{2};  // of silence on a connection
 
 /// A global may hold a client, whose destructor then uses an actor system.
-[[maybe_unused]] const bool exit_releases_logger = release_logger_at_exit([] {});
+[[maybe_unused]] const bool exit_releases_logger = release_logger_at_exit();
 
 class callback_thread_hook final : public caf::thread_hook {
 public:

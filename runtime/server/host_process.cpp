@@ -168,7 +168,7 @@ void on_host_exit(int status, void* /*unused*/) {
 }
 
 /// On the main thread, the stop also precedes the statics that were created after `on_host_exit` was registered.
-[[maybe_unused]] const bool main_thread_is_watched = release_logger_at_exit([] { stop_hosted_nodes(); });
+[[maybe_unused]] const bool main_thread_is_watched = release_logger_at_exit<stop_hosted_nodes>();
 
 }  // namespace
 

@@ -20,17 +20,19 @@ public:
   logger_release& operator=(const logger_release&) = delete;
 };
 
-/// Has the main thread call `last_work` and release its logger when it exits, before any static object is destroyed.
+inline void no_last_work() {}
+
+/// Has the main thread call `LastWork` and release its logger when it exits, before any static object is destroyed.
 /// Otherwise CAF 0.18.7 releases that reference twice if a global uses an actor system in its destructor.
 /// Call it before `main`. Returns false, and does nothing, on another thread, which may load a shared library.
-template <class LastWork>
-bool release_logger_at_exit(LastWork /*last_work*/) {
+template <void (*LastWork)() = no_last_work>
+bool release_logger_at_exit() {
   struct at_exit {
     // CAF's thread-local reference must be older than this object, so that it is destroyed later.
     at_exit() { static_cast<void>(caf::logger::current_logger()); }
     ~at_exit() {
       const logger_release release;
-      LastWork{}();
+      LastWork();
     }
   };
   if (::gettid() != ::getpid())
