@@ -52,8 +52,9 @@ status check_certificates(const cluster_spec& spec, const std::string& node, nod
   if (auto failed = take_value(tls_context_of(spec, node), tls))
     return failed;
   ENSURE(tls != nullptr, "certificates are checked without cluster.tls");
-  if (auto failed = check_expiries(*tls, node, log))
-    return failed;
+  for (const auto& expiry : tls->expiries())
+    if (auto failed = check_expiry(expiry, node, log))
+      return failed;
   check_advertised_hosts(spec, *spec.find(node), tls.get(), log);
   return std::nullopt;
 }
@@ -67,7 +68,7 @@ std::variant<std::string, failure> check_config(const cluster_spec& spec, const 
   if (auto failed = node.empty() ? check_all_nodes(spec) : check_node(spec, node))
     return *failed;
   if (etcd != nullptr)
-    return check_etcd_settings(*etcd, log);
+    return check_etcd_settings(*etcd, spec.nodes.front(), log);
   if (spec.tls.ca.empty())
     return "the configuration is valid; it uses no certificates";
   const auto names = node.empty() ? nodes_with_keys_here(spec) : std::vector{node};

@@ -33,7 +33,8 @@ etcd_start start_for_check(const etcd_mode::flag_values& flags, etcd_mode::setti
   // A used directory has its own list of members.
   if ((!std::filesystem::exists(member, ignored) || std::filesystem::is_empty(member, ignored)) &&
       !std::filesystem::exists(root / "identity", ignored))
-    static_cast<void>(etcd_mode::plan_bootstrap(resolved));
+    // Peers dial the URL in --initial-cluster, which may have a name where the advertised one has an address.
+    resolved.initial_peer_urls = etcd_mode::plan_bootstrap(resolved).peers(0).urls(0);
   auto spec = etcd_mode::spec_of(flags, resolved, registered_names());
   options process;
   process.node = resolved.name;
@@ -50,6 +51,8 @@ std::variant<etcd_start, help_text, failure> start_from(const etcd_mode::flag_va
                      "\nServed by Quorate: " + version_report()};
   auto resolved = etcd_mode::settings_of(flags);
   if (flags.is_on("print-config")) {
+    if (flags.is_on("check-config"))
+      return failure{errc::bad_config, "give either --check-config or --print-config"};
     static_cast<void>(etcd_mode::spec_of(flags, resolved, registered_names()));
     return help_text{etcd_mode::describe(flags, resolved)};
   }

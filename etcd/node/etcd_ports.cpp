@@ -10,22 +10,44 @@ namespace quorate {
 
 namespace {
 
-/// As in Go, 0.0.0.0 also takes IPv6 if the machine has it.
-std::variant<listening_socket, failure> listen_at_url(const service_url& url, const std::string& purpose) {
-  if (url.host.empty())
-    return listening_socket::open_unix(url.socket_path, purpose);
-  if (url.host == "0.0.0.0")
-    if (auto both = listening_socket::open("::", url.port, purpose);
-        std::holds_alternative<listening_socket>(both))
+using opened_socket = std::variant<listening_socket, failure>;
+/// `listening_socket::open` and `open_unix`, or a stand-in. Without a host, the URL is that of a Unix socket.
+using socket_opener = std::function<opened_socket(const service_url&, const std::string& purpose)>;
+
+opened_socket open_socket(const service_url& url, const std::string& purpose) {
+  return url.host.empty() ? listening_socket::open_unix(url.socket_path, purpose)
+                          : listening_socket::open(url.host, url.port, purpose);
+}
+
+/// Whether Linux refuses a listener on both hosts at one port. A name counts as an IPv4 address of its own.
+bool overlap(std::string_view first, std::string_view second) {
+  constexpr std::string_view mapped_ipv4 = "::ffff:";
+  for (auto* host : {&first, &second})
+    if (host->starts_with(mapped_ipv4) && host->find('.') != std::string_view::npos)
+      host->remove_prefix(mapped_ipv4.size());
+  const auto covers = [](std::string_view wide, std::string_view other) {
+    return wide == "::" || (wide == "0.0.0.0" && other.find(':') == std::string_view::npos);
+  };
+  return first == second || covers(first, second) || covers(second, first);
+}
+
+/// As in Go, 0.0.0.0 also takes IPv6 if it can.
+opened_socket listen_at_url(const service_url& url, const std::string& purpose, const socket_opener& open) {
+  if (url.host == "0.0.0.0") {
+    auto wider = url;
+    wider.host = "::";
+    if (auto both = open(wider, purpose); std::holds_alternative<listening_socket>(both))
       return both;
-  return listening_socket::open(url.host, url.port, purpose);
+  }
+  return open(url, purpose);
 }
 
 /// Two URLs may name one socket, as "localhost" and "127.0.0.1" do.
 status add_listener(std::vector<etcd_listener>& all, const service_url& url, const std::string& purpose,
-                    bool serves_methods) {
+                    bool serves_methods, const socket_opener& open) {
   const auto place = url.host.empty() ? url.socket_path : url.address();
-  if (const auto same = std::ranges::find(all, place, &etcd_listener::place); same != all.end()) {
+  if (const auto same = std::ranges::find(all, place, &etcd_listener::place);
+      same != all.end() && (url.host.empty() || url.port != 0)) {
     if (same->is_encrypted == url.is_encrypted)
       return std::nullopt;
     if (!serves_methods)
@@ -37,8 +59,44 @@ status add_listener(std::vector<etcd_listener>& all, const service_url& url, con
     return std::nullopt;
   }
   auto& added = all.emplace_back(etcd_listener{{}, url.is_encrypted, serves_methods});
-  auto failed = take_value(listen_at_url(url, purpose), added.socket);
-  added.place = url.host.empty() ? place : endpoint(url.host, added.socket.port());
+  auto failed = take_value(listen_at_url(url, purpose, open), added.socket);
+  added.place = url.host.empty() || url.port != 0 ? place : endpoint(url.host, added.socket.port());
+  return failed;
+}
+
+status open_peer_and_http_ports(booted_node& node, const etcd_mode::settings& wanted,
+                                const socket_opener& open) {
+  for (const auto& url : wanted.peer_listeners)
+    if (auto failed = add_listener(node.peer_listeners, url, "other nodes", false, open))
+      return failed;
+  const auto& self = node.self;
+  if (self.http_port == 0)
+    return std::nullopt;
+  ENSURE(!self.http_host.empty(), "the HTTP port has no host");
+  const service_url http{"http = " + endpoint(self.http_host, self.http_port), false, self.http_host,
+                         self.http_port};
+  return take_value(open(http, "clients"), node.http_port);
+}
+
+status open_client_urls(booted_node& node, const etcd_mode::settings& wanted, const socket_opener& open) {
+  for (const auto& url : wanted.client_listeners) {
+    if (auto failed = add_listener(node.etcd_listeners, url, "etcd clients", true, open))
+      return failed;
+    node.etcd_addresses.append(node.etcd_addresses.empty() ? "" : ",").append(url.text);
+    if (url.port == 0 && !url.host.empty())
+      node.etcd_addresses.append(" (").append(node.etcd_listeners.back().place).append(")");
+  }
+  for (const auto& url : wanted.metrics_listeners)
+    if (auto failed = add_listener(node.etcd_listeners, url, "metrics", false, open))
+      return failed;
+  return std::nullopt;
+}
+
+/// The system reports a port that this node holds as if another process held it.
+status explain_own_clash(status failed, const etcd_mode::settings& wanted, const node_spec& self) {
+  if (failed && failed->code == errc::in_use)
+    if (const auto clash = check_ports(wanted, self))
+      failed->message = "cannot listen: " + clash->message;
   return failed;
 }
 
@@ -62,45 +120,31 @@ status load_etcd_certificates(booted_node& node, const etcd_mode::settings& want
   return failed ? failed : load_or_create(wanted.peer_tls, node.peer_tls);
 }
 
-status check_peer_ports(const etcd_mode::settings& wanted) {
-  const auto collide = [](const service_url& other, const service_url& peer) {
-    // Peers bind first. Beside their IPv6 address, 0.0.0.0 takes only IPv4.
-    const auto covers_peer =
-        other.host == "::" || (other.host == "0.0.0.0" && peer.host.find(':') == std::string::npos);
-    return peer.port != 0 && peer.port == other.port &&
-           (peer.host == other.host || is_wildcard(peer.host) || covers_peer);
+status check_ports(const etcd_mode::settings& wanted, const node_spec& self) {
+  std::vector<std::pair<service_url, std::string>> taken;
+  const auto reserve = [&](const service_url& url, const std::string& purpose) -> opened_socket {
+    const auto other = std::ranges::find_if(taken, [&](const auto& one) {
+      return url.port != 0 && url.port == one.first.port && overlap(url.host, one.first.host);
+    });
+    if (other != taken.end())
+      return failure{errc::bad_config, url.text + " for " + purpose + " has the same port as " +
+                                           other->first.text + " for " + other->second +
+                                           "; remove one, or give it another port"};
+    taken.emplace_back(url, purpose);
+    return listening_socket{};
   };
-  for (const auto* others : {&wanted.client_listeners, &wanted.metrics_listeners})
-    if (const auto url = std::ranges::find_first_of(*others, wanted.peer_listeners, collide);
-        url != others->end())
-      return failure{errc::bad_config,
-                     url->text +
-                         " has the same port as --listen-peer-urls; give the peers a port of their own"};
-  return std::nullopt;
+  booted_node node;
+  node.self = self;
+  const auto failed = open_peer_and_http_ports(node, wanted, reserve);
+  return failed ? failed : open_client_urls(node, wanted, reserve);
 }
 
 status bind_peer_and_http_ports(booted_node& node, const etcd_mode::settings& wanted) {
-  for (const auto& url : wanted.peer_listeners)
-    if (auto failed = add_listener(node.peer_listeners, url, "other nodes", false))
-      return failed;
-  if (node.self.http_port == 0)
-    return std::nullopt;
-  return take_value(listening_socket::open(node.self.http_host, node.self.http_port, "clients"),
-                    node.http_port);
+  return explain_own_clash(open_peer_and_http_ports(node, wanted, open_socket), wanted, node.self);
 }
 
 status bind_client_urls(booted_node& node, const etcd_mode::settings& wanted) {
-  for (const auto& url : wanted.client_listeners) {
-    if (auto failed = add_listener(node.etcd_listeners, url, "etcd clients", true))
-      return failed;
-    node.etcd_addresses.append(node.etcd_addresses.empty() ? "" : ",").append(url.text);
-    if (url.port == 0 && !url.host.empty())
-      node.etcd_addresses.append(" (").append(node.etcd_listeners.back().place).append(")");
-  }
-  for (const auto& url : wanted.metrics_listeners)
-    if (auto failed = add_listener(node.etcd_listeners, url, "metrics", false))
-      return failed;
-  return std::nullopt;
+  return explain_own_clash(open_client_urls(node, wanted, open_socket), wanted, node.self);
 }
 
 std::vector<grpc_listener>

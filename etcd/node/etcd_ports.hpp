@@ -11,8 +11,8 @@ namespace quorate {
 
 /// Also creates those of --auto-tls and --peer-auto-tls.
 [[nodiscard]] status load_etcd_certificates(booted_node& node, const etcd_mode::settings& wanted);
-/// Fails if peers would share an address with clients or metrics. Binds nothing.
-[[nodiscard]] status check_peer_ports(const etcd_mode::settings& wanted);
+/// Fails if a start would, because two of its listeners need the same port. Binds nothing, and looks up no name.
+[[nodiscard]] status check_ports(const etcd_mode::settings& wanted, const node_spec& self);
 [[nodiscard]] status bind_peer_and_http_ports(booted_node& node, const etcd_mode::settings& wanted);
 /// Also binds the URLs for metrics.
 [[nodiscard]] status bind_client_urls(booted_node& node, const etcd_mode::settings& wanted);

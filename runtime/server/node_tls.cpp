@@ -39,15 +39,13 @@ tls_context::result tls_context_of(const cluster_spec& spec, const std::string& 
   return made;
 }
 
-status check_expiries(const tls_context& tls, const std::string& owner, node_logger& log) {
+status check_expiry(const certificate_expiry& expiry, const std::string& owner, node_logger& log) {
   const auto now = std::time(nullptr);
-  for (const auto& one : tls.expiries()) {
-    const auto line = owner + ": " + one.warning(now);
-    if (one.disables_node(now))
-      return failure{errc::bad_config, line};
-    if (one.needs_warning(now))
-      log.write(severity::warning, "node", line);
-  }
+  const auto line = owner + ": " + expiry.warning(now);
+  if (expiry.disables_node(now))
+    return failure{errc::bad_config, line};
+  if (expiry.needs_warning(now))
+    log.write(severity::warning, "node", line);
   return std::nullopt;
 }
 

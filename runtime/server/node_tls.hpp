@@ -14,7 +14,8 @@ namespace quorate {
 /// Returns the TLS context that the spec describes for this node, or null if the spec has no TLS.
 [[nodiscard]] tls_context::result tls_context_of(const cluster_spec& spec, const std::string& node);
 
-/// Fails if an expired certificate disables the node, and warns of those that expire soon. Each line begins with `owner`.
-[[nodiscard]] status check_expiries(const tls_context& tls, const std::string& owner, node_logger& log);
+/// Fails if the certificate has expired and that disables the node, and warns if it expires soon. The line begins with `owner`.
+[[nodiscard]] status check_expiry(const certificate_expiry& expiry, const std::string& owner,
+                                  node_logger& log);
 
 }  // namespace quorate

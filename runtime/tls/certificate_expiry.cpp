@@ -20,7 +20,8 @@ constexpr std::array role_wordings{
     role_wording{"node", "the local certificate", "run quorate cert renew"},
     role_wording{"intermediate", "the intermediate CA certificate", "install a certificate with a new chain"},
     role_wording{"ca", "the CA certificate", "rotate the CA, starting with quorate cert authority"},
-    role_wording{"users-ca", "the user CA certificate", "update cluster.tls.users-ca"}};
+    role_wording{"users-ca", "the user CA certificate",
+                 "update cluster.tls.users-ca, or in etcd mode --trusted-ca-file"}};
 
 }  // namespace
 

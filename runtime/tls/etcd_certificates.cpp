@@ -11,6 +11,8 @@
 #include <openssl/err.h>
 
 #include <algorithm>
+#include <array>
+#include <tuple>
 
 namespace quorate {
 
@@ -87,11 +89,27 @@ status check_cipher_suites(const etcd_tls& rules) {
   return context ? use_cipher_suites(context.get(), rules.cipher_suites) : unusable("TLS cannot be used");
 }
 
-status check_as_own_peer(const tls_files& files) {
+status check_as_own_peer(const tls_files& files, const std::string& host) {
   const own_ssl_context context{SSL_CTX_new(TLS_method())};
   etcd_certificates loaded;
   const auto failed = context ? loaded.load(context.get(), files) : unusable("TLS cannot be used");
-  return failed ? failed : loaded.verify_own(context.get(), files);
+  return failed ? failed : loaded.verify_own(context.get(), files, host);
+}
+
+status check_as_server(const tls_files& files) {
+  const own_ssl_context context{SSL_CTX_new(TLS_method())};
+  if (auto failed = context ? use_key_pair(context.get(), files.certificate, files.key)
+                            : unusable("TLS cannot be used"))
+    return failed;
+  // The clients' CAs are unknown, so the file's last certificate stands for them. If that is not an issuer, the first does.
+  auto* trusted = SSL_CTX_get_cert_store(context.get());
+  X509_STORE_set_flags(trusted, X509_V_FLAG_PARTIAL_CHAIN);
+  X509_STORE_add_cert(trusted, SSL_CTX_get0_certificate(context.get()));
+  STACK_OF(X509)* between = nullptr;
+  SSL_CTX_get0_chain_certs(context.get(), &between);
+  if (const auto count = sk_X509_num(between); count > 0)
+    X509_STORE_add_cert(trusted, sk_X509_value(between, count - 1));
+  return check_own_chain(context.get(), trusted, stream_side::accepted, files.certificate, "clients");
 }
 
 status etcd_certificates::load(SSL_CTX* context, const tls_files& files) {
@@ -130,13 +148,25 @@ status etcd_certificates::load(SSL_CTX* context, const tls_files& files) {
   return std::nullopt;
 }
 
-status etcd_certificates::verify_own(SSL_CTX* context, const tls_files& files) const {
+status etcd_certificates::verify_own(SSL_CTX* context, const tls_files& files,
+                                     const std::string& host) const {
+  const std::array shown{std::tuple{stream_side::accepted, context, files.certificate},
+                         for_dialling_
+                             ? std::tuple{stream_side::dialled, for_dialling_.get(), rules_.dial_certificate}
+                             : std::tuple{stream_side::dialled, context, files.certificate}};
+  // Hosts come first, because a member with other CAs requires them too.
+  for (const auto& [side, holder, file] : shown) {
+    const auto other_side = side == stream_side::dialled ? stream_side::accepted : stream_side::dialled;
+    if (!host.empty() &&
+        !is_peer_for_host(identity_of(SSL_CTX_get0_certificate(holder), {}, other_side), host))
+      return failure{errc::bad_config, std::string{file}
+                                           .append(": it lacks the advertised host ")
+                                           .append(host)
+                                           .append("; issue a certificate that has it")};
+  }
   auto* trusted = SSL_CTX_get_cert_store(context);
   const auto authority = files.ca.empty() ? "the system's CAs" : files.ca;
-  for (const auto side : {stream_side::accepted, stream_side::dialled}) {
-    const auto is_separate = side == stream_side::dialled && for_dialling_;
-    auto* holder = is_separate ? for_dialling_.get() : context;
-    const auto& file = is_separate ? rules_.dial_certificate : files.certificate;
+  for (const auto& [side, holder, file] : shown) {
     if (auto failed = check_own_chain(holder, trusted, side, file, authority))
       return failed;
     STACK_OF(X509)* between = nullptr;

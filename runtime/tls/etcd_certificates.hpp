@@ -17,7 +17,7 @@ public:
   [[nodiscard]] status load(SSL_CTX* context, const tls_files& files);
 
   /// See `check_as_own_peer`. \pre `load` has succeeded with the same arguments
-  [[nodiscard]] status verify_own(SSL_CTX* context, const tls_files& files) const;
+  [[nodiscard]] status verify_own(SSL_CTX* context, const tls_files& files, const std::string& host) const;
 
   /// Call it after the connection's other settings.
   void prepare(SSL* connection, stream_side side) const;

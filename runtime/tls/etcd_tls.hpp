@@ -33,7 +33,10 @@ struct etcd_tls {
 
 /// Fails if loading certificates would refuse the cipher suites.
 [[nodiscard]] status check_cipher_suites(const etcd_tls& rules);
-/// Returns why a member with the same CAs and rules would reject these peer certificates. \pre `files.etcd` is set
-[[nodiscard]] status check_as_own_peer(const tls_files& files);
+/// Returns why a member with the same CAs and rules would reject these peer certificates. `host` is that of this member's
+/// peer URL; if it is empty, hosts are not checked. \pre `files.etcd` is set
+[[nodiscard]] status check_as_own_peer(const tls_files& files, const std::string& host);
+/// Returns why a client would reject this server certificate even if it trusts the issuer.
+[[nodiscard]] status check_as_server(const tls_files& files);
 
 }  // namespace quorate

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """node_runtime --check-config."""
 import functools
+import re
 import ssl
 import subprocess
 import time
@@ -8,6 +9,7 @@ import unittest
 
 from cluster import BUILD, TIMEOUT_SECONDS, Cluster
 from etcd_mode import fingerprint
+from outside_ca import make_certificate
 from wrong_clock_test import ShiftedClock
 
 DAY_SECONDS = 24 * 3600
@@ -20,9 +22,36 @@ def check(cluster, *options, change=("", ""), environment=None):
                           timeout=TIMEOUT_SECONDS)
 
 
-def check_etcd(cluster, *flags):
-    command = [BUILD / "runtime/node_runtime", "etcd", "--check-config", "--data-dir=new", *flags]
-    return subprocess.run(command, cwd=cluster.path, capture_output=True, text=True, timeout=TIMEOUT_SECONDS)
+def run_etcd(cluster, *flags, environment=None):
+    command = [BUILD / "runtime/node_runtime", "etcd", "--data-dir=new", *flags]
+    return subprocess.run(command, cwd=cluster.path, capture_output=True, text=True, env=environment,
+                          timeout=TIMEOUT_SECONDS)
+
+
+def check_etcd(cluster, *flags, environment=None):
+    return run_etcd(cluster, "--check-config", *flags, environment=environment)
+
+
+def certificate_flags(prefix, name):
+    return [f"--{prefix}cert-file=certs/{name}.pem", f"--{prefix}key-file=certs/{name}.key"]
+
+
+def tls_flags():
+    """A member whose certificates are all n1's."""
+    flags = ["--listen-client-urls=https://0.0.0.0:2379", "--listen-peer-urls=https://127.0.0.1:2380"]
+    for prefix in "", "peer-":
+        flags += [*certificate_flags(prefix, "n1"), f"--{prefix}trusted-ca-file=certs/ca.pem"]
+    return flags
+
+
+def concatenate(certs, name, *parts):
+    (certs / f"{name}.pem").write_text("".join((certs / f"{part}.pem").read_text() for part in parts))
+
+
+def issue(cluster, name, *extensions, ca="ca"):
+    """The certificate is valid for 30 days."""
+    make_certificate(cluster.path / "certs", name, f"/CN={name}", ca, "basicConstraints=CA:FALSE",
+                     *extensions)
 
 
 class CheckConfig(unittest.TestCase):
@@ -92,29 +121,51 @@ class CheckConfig(unittest.TestCase):
     def test_etcd_mode_refuses_what_a_start_would(self):
         with Cluster(1) as cluster:
             (cluster.path / "new/member").mkdir(parents=True)
+            (cluster.path / "http.conf").write_text(
+                'cluster { nodes = [{ name = "default", http = "127.0.0.1:2379" }] }')
             for flags, pattern in (
                     ("--initial-cluster=other=http://127.0.0.1:2380", "initial-cluster"),
                     ("--listen-client-urls=https://127.0.0.1:2379 --auto-tls --cipher-suites=NOPE", "NOPE"),
                     ("--listen-client-urls=http://localhost:2380", "same port"),
                     ("--listen-client-urls=https://[::]:2380 --auto-tls", "same port"),
-                    ("--listen-metrics-urls=http://0.0.0.0:2380", "same port")):
+                    ("--listen-metrics-urls=http://0.0.0.0:2380", "same port"),
+                    ("--listen-client-urls=http://[::ffff:127.0.0.1]:2380", "same port"),
+                    ("--listen-client-urls=https://0.0.0.0:2379,https://127.0.0.1:2379 --auto-tls",
+                     "same port"),
+                    ("--listen-client-urls=https://0.0.0.0:2379,https://[::]:2379 --auto-tls", "same port"),
+                    ("--listen-peer-urls=https://0.0.0.0:2380,https://[::1]:2380 --peer-auto-tls",
+                     "same port"),
+                    ("--listen-peer-urls=http://localhost:2380,https://127.0.0.1:2380 --peer-auto-tls",
+                     "with and without TLS"),
+                    ("--listen-metrics-urls=https://localhost:2379 --auto-tls", "with and without TLS"),
+                    ("--quorate-config=http.conf", "same port as http = 127.0.0.1:2379"),
+                    ("--print-config", "either")):
                 with self.subTest(flags):
                     self.assert_fault(check_etcd(cluster, *flags.split()), pattern)
-            self.assert_valid(check_etcd(cluster, "--listen-client-urls=http://127.0.0.2:2380"), "")
-            self.assert_valid(check_etcd(cluster, "--listen-peer-urls=http://[::1]:2380",
-                                         "--listen-client-urls=https://0.0.0.0:2380", "--auto-tls"), "")
+            for flags in (
+                    "--listen-client-urls=https://127.0.0.2:2380",
+                    "--listen-peer-urls=http://[::1]:2380 --listen-client-urls=https://0.0.0.0:2380",
+                    "--listen-client-urls=http://localhost:2379,https://127.0.0.1:2379",
+                    "--listen-client-urls=https://[::1]:2379 --listen-metrics-urls=https://[::1]:2379",
+                    "--listen-client-urls=https://localhost:0 --listen-metrics-urls=http://localhost:0"):
+                with self.subTest(flags):
+                    self.assert_valid(check_etcd(cluster, "--auto-tls", *flags.split()), "")
+
+    def test_a_start_in_etcd_mode_does_not_blame_another_process_for_its_own_port(self):
+        with Cluster(1) as cluster:
+            url = f"http://{cluster.nodes[0].address}"
+            result = run_etcd(cluster, f"--listen-peer-urls={url}", f"--listen-client-urls={url}")
+            self.assertEqual(result.returncode, 1)
+            self.assertIn(f"{url} for etcd clients has the same port as {url} for other nodes", result.stderr)
 
     def test_etcd_mode_warns_of_certificates_that_others_would_reject(self):
         with Cluster() as cluster, Cluster(1) as other:
             foreign = other.path / "certs"
-            usual = ["--listen-client-urls=https://0.0.0.0:2379", "--listen-peer-urls=https://127.0.0.1:2380"]
-            for prefix in "--", "--peer-":
-                usual += [f"{prefix}cert-file=certs/n1.pem", f"{prefix}key-file=certs/n1.key",
-                          f"{prefix}trusted-ca-file=certs/ca.pem"]
+            usual = tls_flags()
             self.assert_valid(check_etcd(cluster, *usual, f"--trusted-ca-file={foreign}/ca.pem"), "n1.pem")
             for flags, pattern in (
                     (["--advertise-client-urls=https://127.0.0.9:2379"], "host 127.0.0.9, so clients"),
-                    (["--initial-advertise-peer-urls=https://127.0.0.9:2380"], "host 127.0.0.9, so peers"),
+                    (["--initial-advertise-peer-urls=https://127.0.0.9:2380"], "n1.pem: .* host 127.0.0.9"),
                     ([f"--peer-trusted-ca-file={foreign}/ca.pem"], ": certs/n1.pem is not signed by"),
                     ([f"--peer-client-cert-file={foreign}/n1.pem",
                       f"--peer-client-key-file={foreign}/n1.key"], "/certs/n1.pem is not signed by"),
@@ -125,6 +176,64 @@ class CheckConfig(unittest.TestCase):
                     result = check_etcd(cluster, *usual, *flags)
                     self.assertEqual(result.returncode, 0)
                     self.assertRegex(result.stderr, f"^warning: [^\n]*{pattern}[^\n]*\n$")
+
+    def test_etcd_mode_judges_hosts_and_usage_as_the_other_end_does(self):
+        with Cluster(1) as cluster:
+            certs = cluster.path / "certs"
+            issue(cluster, "far", "subjectAltName=IP:127.0.0.9")
+            issue(cluster, "address", "subjectAltName=IP:127.0.0.1")
+            issue(cluster, "name", "subjectAltName=DNS:localhost")
+            issue(cluster, "hostless")
+            issue(cluster, "client", "extendedKeyUsage=clientAuth")
+            concatenate(certs, "mixed", "address", "far")
+            far = certificate_flags("peer-client-", "far")
+            clients = "--advertise-client-urls=https://localhost:2379"
+            peers = "--initial-advertise-peer-urls=https://localhost:2380"
+            for flags, pattern in (
+                    (far, "far.pem: it lacks the advertised host 127.0.0.1"),
+                    ([*far, "--peer-trusted-ca-file=certs/name.pem"], "far.pem: it lacks"),
+                    ([*far, "--initial-advertise-peer-urls=http://127.0.0.1:2380"], "far.pem: it lacks"),
+                    ([peers, "--initial-cluster=default=https://n1.example:2380"], "host n1.example"),
+                    ([*far, "--peer-skip-client-san-verification"], None),
+                    (certificate_flags("peer-client-", "hostless"), None),
+                    (certificate_flags("peer-", "hostless"), "hostless.pem: it lacks the advertised host"),
+                    ([*certificate_flags("peer-", "name"), peers], None),
+                    ([peers + ",https://127.0.0.9:2380"], None),
+                    ([*certificate_flags("", "name"), clients], None),
+                    ([*certificate_flags("", "address"), clients], "lacks the advertised host localhost"),
+                    (certificate_flags("", "client"), "client.pem does not allow serverAuth"),
+                    ([*certificate_flags("", "address"), "--cert-file=certs/mixed.pem"], None)):
+                with self.subTest(flags):
+                    result = check_etcd(cluster, *tls_flags(), *flags)
+                    self.assertEqual(result.returncode, 0)
+                    others = re.sub(".*expires in.*\n", "", result.stderr)
+                    self.assertRegex(others, f"^warning: [^\n]*{pattern}[^\n]*\n$" if pattern else "^$")
+
+    def test_etcd_mode_names_the_file_that_has_expired(self):
+        with Cluster(1) as cluster:
+            certs = cluster.path / "certs"
+            issue(cluster, "short")
+            make_certificate(certs, "between", "/CN=between", "ca")
+            subprocess.run(["openssl", "req", "-x509", "-days", "365", "-key", "n1.key", "-subj", "/CN=leaf",
+                            "-CA", "between.pem", "-CAkey", "between.key", "-out", "leaf.pem"],
+                           cwd=certs, check=True, capture_output=True)
+            concatenate(certs, "chain", "leaf", "between")
+            clock = ShiftedClock(cluster)
+            check_flags = functools.partial(check_etcd, cluster, *tls_flags(), environment=clock.variables)
+            dialling = certificate_flags("peer-client-", "short")
+            clock.set(20 * DAY_SECONDS)
+            self.assertRegex(check_flags(*dialling).stderr, "^warning: certs/short.pem: .*expires in")
+            clock.set(31 * DAY_SECONDS)
+            self.assert_valid(check_flags(), "n1.pem")
+            self.assert_fault(check_flags(*dialling), "certs/short.pem: .*has expired")
+            self.assert_fault(check_flags("--peer-trusted-ca-file=certs/between.pem"),
+                              "between.pem: .*has expired")
+            for flag, pattern in (
+                    ("--trusted-ca-file=certs/between.pem", "between.pem: .*--trusted-ca-file"),
+                    ("--cert-file=certs/chain.pem", "chain.pem depends on .*between.* expired")):
+                result = check_flags(flag)
+                self.assertEqual(result.returncode, 0)
+                self.assertRegex(result.stderr, f"^warning: .*{pattern}")
 
     def test_a_certificate_that_ends_soon_is_a_warning_and_later_a_fault(self):
         with Cluster(1) as cluster:
