@@ -54,7 +54,7 @@ quorate_test(api quorate::testing)
 add_executable(host_program host_program/main.cpp)
 add_executable(global_client host_program/global_client.cpp)
 target_link_libraries(host_program PRIVATE quorate::quorate)
-target_link_libraries(global_client PRIVATE quorate::core)
+target_link_libraries(global_client PRIVATE quorate::core OpenSSL::SSL)
 quorate_compile_quickly(host_program global_client)
 add_dependencies(api_test node_runtime quorate_command host_program global_client)
 

@@ -33,8 +33,8 @@ TEST_CASE("a program with the usual type IDs ends cleanly while globals hold a n
   CHECK(outcome_of("exit-from-thread") == "1 exit:0");
 }
 
-TEST_CASE("the destructor of a global can use a TLS client, whether it was given a peer address or a URL") {
-  CHECK(outcome_of("tls-client-programs") == "1 2 3 4 child:0 5 6 7 child:0 8 exit:0");
+TEST_CASE("the destructor of a global can call actors, pools and the store over TLS") {
+  CHECK(outcome_of("tls-client-programs") == "1 2 3 4 child:0 5 6 7 child:0 8 9 10 child:0 11 exit:0");
 }
 
 TEST_CASE("an exit stops the node before static objects are destroyed, however long a pool may drain") {

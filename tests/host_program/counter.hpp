@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The actor of host_program and global_client. Its message is numbered from CAF's first custom ID.
+// The actor and the pool of host_program and global_client. Their message is numbered from CAF's first custom ID.
 #pragma once
 
 #include "quorate/cluster_access.hpp"
 #include "quorate/replicate.hpp"
+
+#include <caf/typed_actor.hpp>
 
 #include <iostream>
 
@@ -30,6 +32,10 @@ struct counter {
     total.put(total.get_or() + add.amount);
     return total.get_or();
   }
+};
+
+struct adder {
+  using handle = caf::typed_actor<caf::result<std::int64_t>(Add)>;
 };
 
 /// Adds one, and prints the total or the error.

@@ -24,11 +24,8 @@ namespace {
 
 using namespace std::chrono_literals;
 using host::add;
+using host::adder;
 using host::counter;
-
-struct adder {
-  using handle = caf::typed_actor<caf::result<std::int64_t>(host::Add)>;
-};
 
 // NOLINTBEGIN(cppcoreguidelines-avoid-non-const-global-variables): they are the subject of the test
 caf::actor_system_config config;
@@ -38,11 +35,11 @@ std::unique_ptr<quorate::embedded_node> node;
 std::unique_ptr<quorate::remote_cluster> client;
 // NOLINTEND(cppcoreguidelines-avoid-non-const-global-variables)
 
-void start() {
+void start(auto... pools) {
   node = nullptr;
   node = std::make_unique<quorate::embedded_node>(
       *actors, spec, quorate::node_options{.name = "n1", .data_dir = "data/", .handles = {.timeout = 60s}},
-      quorate::replicate<counter, host::Add>("counter"));
+      quorate::replicate<counter, host::Add>("counter"), std::move(pools)...);
 }
 
 void report_end_of(pid_t child) {
@@ -90,11 +87,7 @@ void leave_call_open() {
       return *held = self->make_response_promise<std::int64_t>();
     }};
   };
-  node = nullptr;
-  node = std::make_unique<quorate::embedded_node>(
-      *actors, spec, quorate::node_options{.name = "n1", .data_dir = "data/", .handles = {.timeout = 60s}},
-      quorate::replicate<counter, host::Add>("counter"),
-      quorate::make_pool<adder>("adder", never_respond, {.drain = 1h}));
+  start(quorate::make_pool<adder>("adder", never_respond, {.drain = 1h}));
   // A client's call, because the exit ends the node's own sessions first.
   client = std::make_unique<quorate::remote_cluster>(
       *actors, quorate::remote_options{.nodes = "127.0.0.1:" + std::to_string(spec.nodes[0].port),
@@ -146,9 +139,10 @@ void use_tls() {
 }
 
 /// Runs global_client, which is beside this program.
-void run_client_program(const std::string& nodes) {
+void run_client_program(const std::string& nodes, const char* option = nullptr) {
   const auto program = std::filesystem::read_symlink("/proc/self/exe").replace_filename("global_client");
-  report_end_of(fork_and_exit([&] { ::execl(program.c_str(), "global_client", nodes.c_str(), nullptr); }));
+  report_end_of(
+      fork_and_exit([&] { ::execl(program.c_str(), "global_client", nodes.c_str(), option, nullptr); }));
 }
 
 void run(std::string_view scenario) {
@@ -159,8 +153,12 @@ void run(std::string_view scenario) {
                                          .handles = {.timeout = 60s}});
     add(*client);
   } else if (scenario == "tls-client-programs") {
+    start(quorate::make_pool<adder>("adder", []() -> adder::handle::behavior_type {
+      return {[](const host::Add& add) { return add.amount; }};
+    }));
     run_client_program("127.0.0.1:" + std::to_string(spec.nodes[0].port));
     run_client_program("https://127.0.0.1:" + std::to_string(spec.nodes[0].http_port));
+    run_client_program("127.0.0.1:" + std::to_string(spec.nodes[0].port), "--own-openssl");
   } else if (scenario == "exit-from-thread") {
     // CAF cannot destroy an actor system while another thread that has used it lives.
     static_cast<void>(actors.release());
