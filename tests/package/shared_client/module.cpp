@@ -8,6 +8,7 @@
 #include "runtime/machines/kv/requests.hpp"
 
 #include <cstdlib>
+#include <memory>
 #include <stdexcept>
 
 #ifdef STATIC_LIBRARIES
@@ -21,9 +22,23 @@ void init_global_meta_objects() {
 }  // namespace caf::core
 #endif
 
+namespace {
+
+/// Writes once more when the process exits, and changes the exit code if that fails.
+struct global_client {
+  std::unique_ptr<quorate::client> connection;
+  ~global_client() {  // NOLINT(bugprone-exception-escape): that fails the test
+    if (connection && !quorate::kv{*connection}.put("greeting", "goodbye").ok())
+      std::_Exit(4);
+  }
+} global;  // NOLINT(cppcoreguidelines-avoid-non-const-global-variables): it is the subject of the test
+
+}  // namespace
+
 /// Returns 0 if a write can be read back, and an exception crosses the library's boundary.
 extern "C" int use_client() {
-  quorate::client connection{quorate::client_options::from()};
+  global.connection = std::make_unique<quorate::client>(quorate::client_options::from());
+  auto& connection = *global.connection;
   quorate::kv store{connection};
   const auto lease = store.grant(std::chrono::minutes{1});
   if (!lease.ok() || !store.put("greeting", "hello").ok() || store.value("greeting") != "hello")
