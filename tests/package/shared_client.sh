@@ -9,7 +9,8 @@ library=$work/moved/lib/libquorate-client.so
 
 symbols=$(nm --dynamic --demangle "$library")
 [[ $symbols == *' T quorate::client::close()'* ]]
-if grep 'caf::' <<<"$symbols" || readelf --dynamic "$library" | grep -E 'caf|rocksdb'; then
+# An exported exit hook would be shared with another library's CAF.
+if grep -E 'caf::|release_logger_at_exit' <<<"$symbols" || readelf --dynamic "$library" | grep -E 'caf|rocksdb'; then
   echo "the shared client exports or needs the above"
   exit 1
 fi
