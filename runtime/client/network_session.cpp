@@ -11,6 +11,7 @@
 
 #include <caf/actor_system.hpp>
 #include <caf/actor_system_config.hpp>
+#include <caf/detail/meta_object.hpp>
 #include <caf/scoped_actor.hpp>
 #include <caf/thread_hook.hpp>
 
@@ -28,8 +29,13 @@ constexpr std::chrono::milliseconds backoff_min{20};
 constexpr std::chrono::milliseconds backoff_max{1'000};
 constexpr duration suspect_after = std::chrono::seconds{2};  // of silence on a connection
 
+/// After CAF's statics are destroyed, the last actor system would free the table of types before its scheduled messages.
+void keep_type_table() {
+  static_cast<void>(caf::detail::global_meta_objects_guard().release());
+}
+
 /// A global may hold a client, whose destructor then uses an actor system.
-[[maybe_unused]] const bool exit_releases_logger = release_logger_at_exit();
+[[maybe_unused]] const bool exit_releases_logger = release_logger_at_exit<keep_type_table>();
 
 class callback_thread_hook final : public caf::thread_hook {
 public:

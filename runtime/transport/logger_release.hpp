@@ -20,13 +20,11 @@ public:
   logger_release& operator=(const logger_release&) = delete;
 };
 
-inline void no_last_work() {}
-
 /// Has the main thread call `LastWork` and release its logger when it exits, before any static object is destroyed.
 /// Otherwise CAF 0.18.7 releases that reference twice if a global uses an actor system in its destructor.
 /// Call it before `main`. Returns false, and does nothing, on another thread, which may load a shared library.
 /// It is static, because each shared library with its own CAF needs its own thread-local object.
-template <void (*LastWork)() = no_last_work>
+template <void (*LastWork)()>
 static bool release_logger_at_exit() {
   struct at_exit {
     // CAF's thread-local reference must be older than this object, so that it is destroyed later.
