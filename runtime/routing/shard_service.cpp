@@ -5,6 +5,7 @@
 #include "runtime/messages/query_notice.hpp"
 #include "runtime/routing/lease_upkeep.hpp"
 
+#include "runtime/shards/shard_health.hpp"
 #include "runtime/shards/shard_room.hpp"
 
 #include <algorithm>
@@ -73,9 +74,12 @@ void shard_service::assess(group_id group, local_replica& replica) const {
   replica.no_majority_since.reset();
   if (!holds)
     return;
-  // During a move the members are the old ones or the target, and the row does not say which.
+  // During a move the members are the last known ones or the target, and the row does not say which.
   auto members = route_of(*row);
   members.nodes.resize(members.members);
+  if (!members.nodes.empty() && !is_stable(*row))
+    if (auto newest = newest_epoch_of(*row, view_->reports); newest.number.value > row->stable_epoch())
+      members.nodes = std::move(newest.members);
   std::vector<node_id> target;
   for (const auto& m : row->target())
     target.emplace_back(m.id());

@@ -70,13 +70,13 @@ const replica_report* shard_judge::report_of(node_id node, const shards::Shard& 
   return find_report(view_.reports, node, group_id{row.group()});
 }
 
-shard_judge::newest_epoch shard_judge::newest_epoch_of(const shards::Shard& row) const {
-  newest_epoch newest{epoch_id{row.stable_epoch()}, {}};
+shard_epoch newest_epoch_of(const shards::Shard& row, const reports_by_node& reports) {
+  shard_epoch newest{epoch_id{row.stable_epoch()}, {}};
   for (const auto id : row.stable_members())
     newest.members.emplace_back(id);
   // The map learns of an epoch only after a majority of its members has begun it, which may never happen.
   for (const auto& holder : row.holders()) {
-    const auto* report = report_of(node_id{holder.id()}, row);
+    const auto* report = find_report(reports, node_id{holder.id()}, group_id{row.group()});
     if (report == nullptr || report->epoch <= newest.number)
       continue;
     newest = {report->epoch, report->members};
@@ -142,7 +142,7 @@ shard_health shard_judge::health_of(const shards::Shard& row) const {
 }
 
 shard_health shard_judge::own_health_of(const shards::Shard& row) const {
-  const auto newest = newest_epoch_of(row);
+  const auto newest = newest_epoch_of(row, view_.reports);
   shard_health out;
   std::size_t voting = 0;
   std::size_t quarantined = 0;

@@ -17,6 +17,15 @@ namespace quorate {
 /// Whether the row is a child whose parent is not succeeded yet. It must stay on the parent's nodes until then.
 [[nodiscard]] bool is_taking_over(const shards::Shard& row, const shard_map& map);
 
+struct shard_epoch {
+  epoch_id number;
+  std::vector<node_id> members;
+};
+
+/// The newest epoch of the shard that its row or a holder's report shows. The map records only the epoch of the current
+/// plan, so it never learns of one whose plan was replaced before the report arrived.
+[[nodiscard]] shard_epoch newest_epoch_of(const shards::Shard& row, const reports_by_node& reports);
+
 struct replica_health {
   node_id node;
   std::string name;
@@ -53,14 +62,8 @@ public:
   [[nodiscard]] const cluster_nodes& nodes() const { return nodes_; }
 
 private:
-  struct newest_epoch {
-    epoch_id number;
-    std::vector<node_id> members;
-  };
-
   [[nodiscard]] shard_health own_health_of(const shards::Shard& row) const;
   [[nodiscard]] const replica_report* report_of(node_id node, const shards::Shard& row) const;
-  [[nodiscard]] newest_epoch newest_epoch_of(const shards::Shard& row) const;
   [[nodiscard]] bool is_reachable(node_id node) const;
   /// Whether the node is unreachable for the cluster, and not only for this node.
   [[nodiscard]] bool is_down(node_id node) const;

@@ -265,6 +265,27 @@ TEST_CASE("a shard service reports a lost majority after a second, and full disk
   CHECK(s.replies() == "n4{g1 disk_full 8#1 refused disk_full}");
 }
 
+TEST_CASE("a member that the map does not list refuses writes when its fellow members are full") {
+  // A move from n3 to n4 has changed the members, and was given up before the map learned of that.
+  service_fixture s{{n4, boot_id{1}}};
+  auto keyspace = keyspace_on({n1, n2, n3}, 1);
+  auto row = *keyspace.shards.at(0);
+  row.set_plan(row.stable_plan() + 2);
+  row.add_holders()->set_id(n4.value);
+  keyspace.shards = {std::make_shared<const shards::Shard>(row)};
+  s.view = view_with({keyspace});
+  const replica_report report{replica_state::serving, epoch_id{row.stable_epoch() + 1}, {n1, n2, n4}};
+  s.view.reports[n4] = std::make_shared<const node_report>(node_report{{{g1, report}}});
+  s.view.health = {{n2, {true, false, disk_level::full}}};
+  s.show();
+  s.call({g1});
+  CHECK(s.replies() == "n4{g1}");
+  s.view.health[n4] = {true, false, disk_level::full};
+  s.show();
+  s.call({g1, 1s, {write_of(0)}});
+  CHECK(s.replies() == "n4{g1 disk_full 8#0 refused disk_full}");
+}
+
 TEST_CASE("the calls of a dead router expire and free their room") {
   service_fixture s{{n1, boot_id{1}, 1}};
   s.call({g1, 1s, {write_of(0), write_of(1)}, {{token{5}, true, {}}}, {{token{6}}}});
