@@ -291,7 +291,7 @@ void placer::shed(std::size_t n) {
     for (auto& s : space.shards)
       if (!s.given->fixed && has(s.target, n))
         held.push_back(&s);
-      else if (!s.given->fixed && has(s.members, n))
+      else if (!s.given->fixed && (has(s.members, n) || s.given->departed.contains(nodes_[n].id)))
         leaves(s);
   std::ranges::stable_sort(held, std::ranges::greater{}, [&](const shard* s) {
     return std::tuple{!has(s->members, n), s->given->bytes + saving(*s), rendezvous(*s, n)};

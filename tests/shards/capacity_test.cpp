@@ -142,6 +142,31 @@ void hide_limits(shard_view& view) {
         node_report{report->replicas, {std::nullopt, limits::replicas_of_node_max}});
 }
 
+/// The planners lose the shards' reports while some disks are full and others are not, so the map misses a move that has
+/// finished. `stable` is set by each view in which all disks are full.
+options with_unreported_move(bool& stable) {
+  options how;
+  how.mutants.replace_role = [&stable](std::unique_ptr<any_role> whole,
+                                       const role_identity&) -> std::unique_ptr<any_role> {
+    if (whole->kind() != role_kind::planner)
+      return whole;
+    auto filter = [&stable, losing = false](node_id&, box& message) mutable {
+      if (const auto* update = message.get<planner_view>()) {
+        const auto& view = *update->view;
+        const auto full = std::ranges::count_if(
+            view.health, [](const auto& node) { return node.second.disk >= disk_level::full; });
+        const auto all_full = std::cmp_equal(full, nodes_in(*view.record).size());
+        if (all_full)
+          stable = std::ranges::all_of(view.map->rows(), [](const auto& row) { return is_stable(*row); });
+        losing = full > 0 && !all_full;
+      }
+      return !losing || message.get<shard_reports>() == nullptr;
+    };
+    return std::make_unique<faulty_role>(std::move(whole), defect{nullptr, filter});
+  };
+  return how;
+}
+
 std::string failed_check(const scenario& plan, const options& how) {
   return std::string{check_of(run(plan, all_protocols().front(), how).failure)};
 }
@@ -182,6 +207,24 @@ TEST_CASE("when all disks are full, writes are refused and reads go on") {
     CHECK(results(result, request_kind::write, 4500ms, 5500ms) == std::set{errc::disk_full});
     CHECK(results(result, request_kind::read, 4s, 5500ms) == std::set{errc::ok});
   });
+}
+
+TEST_CASE("a move that has changed the members finishes although its destination becomes full") {
+  auto plan = growing(1, 4, 3, 9s);
+  SUBCASE("with three replicas") {}
+  SUBCASE("with one replica") {
+    plan.keyspaces[0].replicas = 1;
+  }
+  add_fault(plan, 2s, fault_kind::low_disk, {2}, 1h);
+  for (const std::uint32_t place : {1U, 3U, 4U})
+    add_fault(plan, 5s, fault_kind::low_disk, {place}, 1h);
+  auto stable = false;
+  const auto inspect = [&](const report& result) {
+    CHECK(std::exchange(stable, false));
+    CHECK(results(result, request_kind::write, 7s, 8s) == std::set{errc::disk_full});
+    CHECK(results(result, request_kind::read, 7s, 8s) == std::set{errc::ok});
+  };
+  with_every_protocol(plan, inspect, with_unreported_move(stable));
 }
 
 TEST_CASE("a paused replica returns when its shard needs it for a majority") {

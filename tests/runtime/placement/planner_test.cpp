@@ -50,6 +50,33 @@ struct measured_cluster : planner_cluster {
   std::map<std::uint32_t, node_report> reports;
 };
 
+/// One shard moves from n6 to n7. The map still has the old members.
+struct moving_cluster : measured_cluster {
+  explicit moving_cluster(std::uint32_t shards = 1) : measured_cluster(shards, 3) {
+    adjust_view = [this, adjust = adjust_view](shard_view& view) {
+      adjust(view);
+      for (const auto id : full)
+        view.health[node_id{id}].disk = disk_level::full;
+    };
+    for (const std::uint32_t id : {4, 5, 6})
+      report(id, replica_state::serving, 100);
+    // It sheds one replica.
+    reports[6].room = {0, 10, 50};
+    full = {6};
+    REQUIRE(copies_without({}) == 1);
+    moved = map->held_by(node_id{7}).at(0);
+  }
+
+  void report_new_members() {
+    auto& replica = reports[4].replicas[group_id{moved->group()}];
+    replica.epoch = epoch_id{moved->stable_epoch() + 1};
+    replica.members = {node_id{4}, node_id{5}, node_id{7}};
+  }
+
+  std::set<std::uint32_t> full;
+  shard_row moved;
+};
+
 }  // namespace
 
 TEST_CASE("a planner without keyspaces does nothing") {
@@ -348,6 +375,45 @@ TEST_CASE("moves to a node that stays unheard are given up") {
   c.pass(2s);
   CHECK(c.targets_on(4) == 0);
   CHECK(c.targets_on(3) == 12);
+}
+
+TEST_CASE("a move to a full node is not given up once that node is a member") {
+  moving_cluster c;
+  c.report_new_members();
+  c.full.insert(7);
+  CHECK(c.copies_without({}) == 1);
+  CHECK(c.targets_on(6) == 0);
+}
+
+TEST_CASE("a move that was given up too late is resumed, unless the former member can return") {
+  moving_cluster c;
+  c.full.insert(7);
+  REQUIRE(c.copies_without({}) == 0);
+  c.report_new_members();
+  std::size_t returns = 0;
+  SUBCASE("it is full") {}
+  SUBCASE("it stays unheard") {
+    c.full.erase(6);
+    c.dead = {6};
+  }
+  SUBCASE("it has room again") {
+    c.full.erase(6);
+    returns = 1;
+  }
+  c.publish();
+  c.pass(31s);
+  CHECK(c.targets_on(6) == returns);
+  CHECK(c.targets_on(7) == 1 - returns);
+  const auto version = c.map->version();
+  c.publish();
+  c.pass(60s);
+  CHECK(c.map->version() == version);
+}
+
+TEST_CASE("a full node sheds no further replica while a former member waits to be erased") {
+  moving_cluster c{2};
+  c.report_new_members();
+  CHECK(c.copies_without({}) == 1);
 }
 
 TEST_CASE("a drained node is removed once it holds nothing, also if it is dead") {
