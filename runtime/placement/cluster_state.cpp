@@ -138,23 +138,6 @@ std::map<node_id, std::uint64_t> outdated_replicas(const shards::Shard& row, std
   return savings;
 }
 
-/// A node that has left the shard's epoch must catch up and respond to rejoin, like a new one. Unless it is open, a target
-/// that lists it may never be reached, even though the row still counts it as a member.
-void assign_members(placement_shard& shard, const shards::Shard& row, std::span<const node_state> nodes,
-                    const reports_by_node& reports) {
-  ENSURE(shard.members.empty() && shard.departed.empty(), "the members of a shard are assigned twice");
-  shard.members = newest_epoch_of(row, reports).members;
-  for (const auto id : row.stable_members()) {
-    if (std::ranges::find(shard.members, node_id{id}) != shard.members.end())
-      continue;
-    const auto* node = find_node_state(nodes, node_id{id});
-    if (node != nullptr && node->standing == node_standing::open)
-      shard.members.emplace_back(id);
-    else
-      shard.departed.emplace(id);
-  }
-}
-
 }  // namespace
 
 bool node_state::can_run(const shards::Keyspace& keyspace) const {
@@ -233,7 +216,10 @@ std::vector<placement_keyspace> placement_of(const shard_map& map, std::span<con
       auto& shard = list.emplace_back();
       for (const auto& node : row->target())
         shard.target.emplace_back(node.id());
-      assign_members(shard, *row, nodes, reports);
+      shard.members = newest_epoch_of(*row, reports).members;
+      for (const auto id : row->stable_members())
+        if (std::ranges::count(shard.members, node_id{id}) == 0)
+          shard.departed.emplace(id);
       shard.fixed = row->lost() || row->dropping() || is_taking_over(*row, map);
       shard.pinned = row->pruning();
       shard.bytes = shard_bytes(*row, reports);

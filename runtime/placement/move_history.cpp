@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/placement/move_history.hpp"
 
+#include "runtime/shards/shard_health.hpp"
 #include "runtime/shards/shard_room.hpp"
 
 #include <algorithm>
@@ -46,10 +47,11 @@ void move_history::observe_copies(const shard_view& view, time_point now) {
       continue;
     }
     moved_[group] = {std::max(bytes_before_move(group), shard_bytes(*row, view.reports)), std::nullopt};
+    const auto members = newest_epoch_of(*row, view.reports).members;
     for (const auto& member : row->target()) {
       const node_id node{member.id()};
       const auto* replica = find_report(view.reports, node, group);
-      if (replica == nullptr || std::ranges::count(row->stable_members(), node.value) > 0 ||
+      if (replica == nullptr || std::ranges::count(members, node) > 0 ||
           replica->state == replica_state::serving)
         continue;
       const auto free = view.reports.at(node)->room.free_bytes;

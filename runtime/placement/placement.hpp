@@ -40,7 +40,7 @@ struct placement_shard {
   /// Stopped members that the shard can do without, and how many bytes a new copy would save on each.
   std::map<node_id, std::uint64_t> outdated = {};
   bool pinned = false;  ///< it is repaired, but not moved for the sake of balance or zones
-  /// Former members that cannot rejoin at present. Their replicas are erased when the plan finishes.
+  /// Former members, whose replicas are erased when the plan finishes. To rejoin, they must catch up like any other node.
   std::set<node_id> departed = {};
   friend bool operator==(const placement_shard&, const placement_shard&) = default;
 };

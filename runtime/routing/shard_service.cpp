@@ -87,9 +87,12 @@ void shard_service::assess(group_id group, local_replica& replica) const {
     return;
   const auto before = health_of_members(members.nodes, group, *view_, unreachable_since_);
   const auto after = health_of_members(target, group, *view_, unreachable_since_);
-  // A replica that serves is a member, which rules out a set that does not list it.
-  const auto room_before = std::ranges::count(members.nodes, setup_.self) > 0 ? before.room : admission{};
-  const auto room_after = is_target(*row, setup_.self) ? after.room : admission{};
+  // A replica that serves is a member, which rules out a set that does not list it. If neither does, the last
+  // known members are the best guess.
+  const auto in_target = is_target(*row, setup_.self);
+  const auto room_before =
+      !in_target || std::ranges::count(members.nodes, setup_.self) > 0 ? before.room : admission{};
+  const auto room_after = in_target ? after.room : admission{};
   replica.room = {false, room_before.room_to_grow && room_after.room_to_grow,
                   room_before.room_to_free && room_after.room_to_free, replica.room.lag};
   if (before.no_majority_since && after.no_majority_since)

@@ -396,12 +396,19 @@ TEST_CASE("a move that was given up too late is resumed, unless the former membe
     c.full.erase(6);
     c.dead = {6};
   }
+  SUBCASE("it is no longer full, but cannot fit the grown shard") {
+    c.full = {};
+    c.reports[4].replicas.begin()->second.load.bytes = 900;
+    c.reports[6].room = {0, 10};
+    c.report(6, replica_state::copying, 100);
+  }
   SUBCASE("it has room again") {
     c.full.erase(6);
+    c.reports[6].room = {1'000'000, 10};
     returns = 1;
   }
   c.publish();
-  c.pass(31s);
+  c.pass(40s);
   CHECK(c.targets_on(6) == returns);
   CHECK(c.targets_on(7) == 1 - returns);
   const auto version = c.map->version();

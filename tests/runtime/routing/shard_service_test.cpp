@@ -265,7 +265,7 @@ TEST_CASE("a shard service reports a lost majority after a second, and full disk
   CHECK(s.replies() == "n4{g1 disk_full 8#1 refused disk_full}");
 }
 
-TEST_CASE("a member that the map does not list refuses writes when its fellow members are full") {
+TEST_CASE("a member that the row's sets do not list refuses writes when its fellow members are full") {
   // A move from n3 to n4 has changed the members, and was given up before the map learned of that.
   service_fixture s{{n4, boot_id{1}}};
   auto keyspace = keyspace_on({n1, n2, n3}, 1);
@@ -275,12 +275,18 @@ TEST_CASE("a member that the map does not list refuses writes when its fellow me
   keyspace.shards = {std::make_shared<const shards::Shard>(row)};
   s.view = view_with({keyspace});
   const replica_report report{replica_state::serving, epoch_id{row.stable_epoch() + 1}, {n1, n2, n4}};
-  s.view.reports[n4] = std::make_shared<const node_report>(node_report{{{g1, report}}});
+  auto second_full = n4;
+  SUBCASE("its epoch is reported") {
+    s.view.reports[n4] = std::make_shared<const node_report>(node_report{{{g1, report}}});
+  }
+  SUBCASE("its epoch is not reported yet") {
+    second_full = n1;
+  }
   s.view.health = {{n2, {true, false, disk_level::full}}};
   s.show();
   s.call({g1});
   CHECK(s.replies() == "n4{g1}");
-  s.view.health[n4] = {true, false, disk_level::full};
+  s.view.health[second_full] = {true, false, disk_level::full};
   s.show();
   s.call({g1, 1s, {write_of(0)}});
   CHECK(s.replies() == "n4{g1 disk_full 8#0 refused disk_full}");

@@ -7,6 +7,7 @@
 #include "runtime/edges/http/pages/named_parent.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
 #include "runtime/gateway/shard_backups.hpp"
+#include "runtime/shards/shard_health.hpp"
 #include "runtime/shards/shard_position.hpp"
 
 #include <charconv>
@@ -33,8 +34,8 @@ http_answer replica_not_ready(const shards::Shard& row) {
 /// A snapshot can be of any size, so it is not passed on from node to node.
 http_answer redirect_to_member(const shards::Shard& row, const shard_view& view, const std::string& options) {
   const auto nodes = nodes_in(*view.record);
-  for (const auto id : row.stable_members()) {
-    const auto node = nodes.find(node_id{id});
+  for (const auto id : newest_epoch_of(row, view.reports).members) {
+    const auto node = nodes.find(id);
     if (node == nodes.end() || view.map->is_unheard(node->first) || !is_field_value(node->second->http()))
       continue;
     const auto shard = std::to_string(row.shard());
