@@ -95,7 +95,7 @@ void respond_with_event(caf::event_based_actor* self, event_reader_setup setup,
   setup.make_request = [decode = setup.make_request](const auto&... event) {
     auto content = decode(event...);
     return content.empty() ? content : caf::make_message(awaited_event{content});
-  };
+  };  // NOLINT(clang-analyzer-unix.Malloc): a message counts the references to its data
   static_cast<void>(spawn_event_reader(self->system(), std::move(setup)));
   self->become([finish](const awaited_event& event) { finish(event); },
                [fail](const subscription_ended& end) {

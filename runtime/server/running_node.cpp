@@ -432,6 +432,7 @@ void running_node::assembly::start_roles(const http_options& http) {
                                                        access_->control(), boot_.self.id, boot_.spec.machine,
                                                        setup_.machine(), std::move(planning)});
   access_->renew_tokens(boot_.self.name, std::bind_front(&node_data::submit, data_.get()));
+  // NOLINTNEXTLINE(clang-analyzer-cplusplus.NewDeleteLeaks): the std::function above frees its target
   admin_ = std::make_unique<node_admin>(node_admin::parts{*host_, boot_.storage, *history_, boot_.spec, log_,
                                                           access_->control()->setup().clock.now_ms,
                                                           std::move(shard_machines)},

@@ -128,7 +128,7 @@ void shard_lifecycle::advance(group_id group) {
       return;
     run_step(group, opening_step(*state.waiting_start), [this, group] { run_waiting_start(group); });
   }
-}
+}  // NOLINT(clang-analyzer-cplusplus.NewDeleteLeaks): the step is a std::function, which frees its target
 
 shard_lifecycle::store_step shard_lifecycle::opening_step(const start_shard& request) const {
   const auto& row = request.row;
