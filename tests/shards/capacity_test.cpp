@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Shards stay within their nodes' disks and replica limits, and the simulator notices if they do not.
 #include "protocols/registry.hpp"
+#include "runtime/shards/keyspace_messages.hpp"
 #include "runtime/shards/replica_messages.hpp"
 #include "runtime/shards/shard_view.hpp"
 #include "tests/harness/sim/explore.hpp"
