@@ -53,8 +53,10 @@ read_actor_request(const replicated_actor& actor, const message_handler& handler
                                            : detail::struct_from_json(*handler.message_type, document);
     key = handler.key_of ? handler.key_of(message) : std::nullopt;
   } catch (const std::exception& e) {
-    return error_answer(http_error::wrong_field, "The body is not a valid " + handler.name + ": " +
-                                                     printable(e.what()).substr(0, json_error_bytes_max));
+    auto reason = printable(e.what()).substr(0, json_error_bytes_max);
+    if (!reason.ends_with('.'))
+      reason += '.';
+    return error_answer(http_error::wrong_field, "The body is not a valid " + handler.name + ": " + reason);
   } catch (...) {
     return error_answer(http_error::wrong_field,
                         "The inspect function of " + handler.name + " refuses the body.");
