@@ -53,10 +53,8 @@ read_actor_request(const replicated_actor& actor, const message_handler& handler
                                            : detail::struct_from_json(*handler.message_type, document);
     key = handler.key_of ? handler.key_of(message) : std::nullopt;
   } catch (const std::exception& e) {
-    auto reason = printable(e.what()).substr(0, json_error_bytes_max);
-    if (!reason.ends_with('.'))
-      reason += '.';
-    return error_answer(http_error::wrong_field, "The body is not a valid " + handler.name + ": " + reason);
+    return error_answer(http_error::wrong_field,
+                        "The body is not a valid " + handler.name + ": " + json_error_text(e.what()));
   } catch (...) {
     return error_answer(http_error::wrong_field,
                         "The inspect function of " + handler.name + " refuses the body.");
@@ -70,6 +68,13 @@ read_actor_request(const replicated_actor& actor, const message_handler& handler
 }
 
 }  // namespace
+
+std::string json_error_text(std::string_view error) {
+  auto text = printable(error).substr(0, json_error_bytes_max);
+  if (!text.ends_with('.'))
+    text += '.';
+  return text;
+}
 
 std::optional<http_answer> refusal_before_joining(const edge_backend& node) {
   if (node.data != nullptr || !node.health)

@@ -11,6 +11,9 @@ namespace quorate::pages {
 
 inline constexpr std::size_t json_error_bytes_max = 300;
 
+/// Returns a JSON conversion's error as the end of a sentence: printable, shortened, and with a full stop.
+[[nodiscard]] std::string json_error_text(std::string_view error);
+
 /// Returns the replicated actors of this node's program.
 [[nodiscard]] std::span<const replicated_actor> hosted_actors(const edge_backend& node);
 

@@ -255,8 +255,8 @@ std::optional<http_answer> read_task_outcome(const nlohmann::json& report, const
   try {
     outcome.set_body(stored_message_from_json(type, report["result"].dump()));
   } catch (const std::invalid_argument& e) {
-    return error_answer(http_error::wrong_field, "The result is not a valid " + in_quotes(type) + ": " +
-                                                     printable(e.what()).substr(0, json_error_bytes_max));
+    return error_answer(http_error::wrong_field,
+                        "The result is not a valid " + in_quotes(type) + ": " + json_error_text(e.what()));
   }
   if (outcome.body().size() > limits::outcome_bytes_max)
     return too_large_answer("encoded result", "outcome_bytes_max", limits::outcome_bytes_max);
