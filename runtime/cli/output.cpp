@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/cli/output.hpp"
 
+#include "runtime/encoding/controls.hpp"
 #include "runtime/encoding/hex.hpp"
 #include "runtime/encoding/utf8.hpp"
 
@@ -20,31 +21,6 @@ namespace {
 
 std::string* active_capture = nullptr;
 
-/// C0 and C1 controls, line separators, and the overrides that reorder the rest of a line.
-bool is_control(char32_t code) {
-  return code < 0x20 || (code >= 0x7F && code <= 0x9F) || (code >= 0x2028 && code <= 0x202E) ||
-         (code >= 0x2066 && code <= 0x2069);
-}
-
-/// `special` holds the characters that have a short escape.
-std::string escape(std::string_view bytes, std::string_view special) {
-  std::string out;
-  out.reserve(bytes.size());
-  while (!bytes.empty()) {
-    const auto next = encoding::first_character(bytes);
-    const auto taken = bytes.substr(0, std::max<std::size_t>(next.bytes, 1));
-    if (const auto known = special.find(bytes.front()); known != std::string_view::npos)
-      out.append(1, '\\').append(1, "tnr\\"[known]);
-    else if (next.bytes > 0 && !is_control(next.code))
-      out.append(taken);
-    else
-      for (const auto& c : taken)
-        out.append("\\x").append(encoding::to_hex({&c, 1}));
-    bytes.remove_prefix(taken.size());
-  }
-  return out;
-}
-
 std::size_t columns_of(const std::string& text) {
   return static_cast<std::size_t>(
       std::ranges::count_if(text, [](char c) { return (static_cast<unsigned char>(c) & 0xC0U) != 0x80; }));
@@ -57,7 +33,7 @@ bool is_valid_utf8(std::string_view bytes) {
 }
 
 std::string escaped(std::string_view bytes) {
-  return escape(bytes, "\t\n\r\\");
+  return encoding::escape_controls(bytes, "\t\n\r\\");
 }
 
 std::string compact_json(std::string_view text) {
@@ -69,10 +45,8 @@ std::string compact_json(std::string_view text) {
     if (next.code == '\\') {
       taken = std::min<std::size_t>(2, text.size());
       out.append(text.substr(0, taken));
-    } else if (in_string && (next.bytes == 0 || is_control(next.code))) {
-      const auto code = next.bytes == 0 ? U'\xFFFD' : next.code;
-      out.append("\\u").append(
-          encoding::to_hex(std::string{static_cast<char>(code >> 8U), static_cast<char>(code)}));
+    } else if (in_string && (next.bytes == 0 || encoding::is_control(next.code))) {
+      out += encoding::json_escape(next.bytes == 0 ? U'\xFFFD' : next.code);
     } else if (in_string || (next.code > ' ' && next.code < 0x7F)) {
       in_string = in_string != (next.code == '"');
       out.append(text.substr(0, taken));
@@ -179,7 +153,7 @@ void print_result(bool as_json, const reply& response, const std::string& field)
 }
 
 void print_note(std::string_view message) {
-  std::fprintf(stderr, "quorate: %s\n", escape(message, "\t\n\r").c_str());
+  std::fprintf(stderr, "quorate: %s\n", encoding::escape_controls(message, "\t\n\r").c_str());
 }
 
 void flush_output() {

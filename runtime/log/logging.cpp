@@ -3,6 +3,7 @@
 
 #include "actors/outbox.hpp"
 #include "actors/wording.hpp"
+#include "runtime/encoding/controls.hpp"
 #include "runtime/log/last_line.hpp"
 #include "runtime/log/log_file.hpp"
 #include "runtime/log/log_levels.hpp"
@@ -33,7 +34,8 @@ constexpr std::array<std::string_view, 6> level_names = {"trace", "debug", "info
 std::atomic<int> threshold{static_cast<int>(severity::error) + 1};
 
 std::string json_string(std::string_view text) {
-  return nlohmann::json(text).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  return encoding::escape_json_controls(
+      nlohmann::json(text).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
 }
 
 std::unique_ptr<spdlog::formatter> formatter_for(std::string_view node, log_format format) {
@@ -76,7 +78,7 @@ std::string composed(std::string_view prefix, std::string_view line, log_format 
   auto text = printable(prefix);
   if (!text.empty() && !line.empty())
     text += ' ';
-  return text + printable(line);
+  return encoding::escape_controls(text + printable(line));
 }
 
 std::string formatted(spdlog::formatter& formatter, const spdlog::details::log_msg& msg) {

@@ -3,6 +3,7 @@
 
 #include "actors/outbox.hpp"
 #include "actors/wording.hpp"
+#include "runtime/encoding/controls.hpp"
 #include "runtime/log/log_levels.hpp"
 
 #include <atomic>
@@ -42,7 +43,8 @@ public:
   void write(severity level, std::string_view prefix, std::string_view line) override {
     if (!enabled(level) || !shows(levels_.of(prefix.substr(0, prefix.find(' '))), level))
       return;
-    const auto text = printable(prefix) + (prefix.empty() || line.empty() ? "" : " ") + printable(line);
+    const auto text = encoding::escape_controls(
+        printable(prefix) + (prefix.empty() || line.empty() ? "" : " ") + printable(line));
     ++counts_[static_cast<std::size_t>(level)];
     const std::lock_guard lock{mutex_};
     if (listener_ && level >= severity::info)

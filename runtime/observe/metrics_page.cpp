@@ -4,6 +4,7 @@
 #include "actors/ensure.hpp"
 #include "actors/limits.hpp"
 #include "actors/members.hpp"
+#include "runtime/encoding/controls.hpp"
 #include "runtime/encoding/hex.hpp"
 #include "runtime/encoding/utf8.hpp"
 #include "runtime/observe/hexadecimal.hpp"
@@ -61,7 +62,7 @@ private:
       families_.push_back({full_name(name), "Application-defined metric.", type, {}});
     auto& m = families_.back().metric.emplace_back();
     if (!about.empty())
-      m.label.push_back({"node", about});
+      m.label.push_back({"node", encoding::escape_controls(about)});
     return m;
   }
   prometheus::ClientMetric& add(std::string_view name, const values& labels) {
@@ -80,7 +81,7 @@ private:
     auto rest = known->labels;
     for (const auto& value : labels) {
       const auto end = std::min(rest.find(','), rest.size());
-      m.label.push_back({std::string{rest.substr(0, end)}, value});
+      m.label.push_back({std::string{rest.substr(0, end)}, encoding::escape_controls(value)});
       rest.remove_prefix(std::min(end + 1, rest.size()));
     }
     ENSURE(rest.empty(), "a metric with other labels than its row: " + std::string{name});
