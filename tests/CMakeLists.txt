@@ -118,6 +118,8 @@ add_test(NAME report_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/report_test.py")
 add_test(NAME full_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/full_test.py")
 add_subdirectory(scenarios/actor_node)
 add_library(slow_reads MODULE preload/slow_reads.cpp)
+add_library(hung_writes MODULE preload/hung_writes.cpp)
+target_compile_options(hung_writes PRIVATE -fno-sanitize=all)
 add_library(shifted_clock MODULE preload/shifted_clock.cpp)
 # A sanitizer reads the clock before it is ready for instrumented code.
 target_compile_options(shifted_clock PRIVATE -fno-sanitize=all)

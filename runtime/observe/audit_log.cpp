@@ -2,12 +2,10 @@
 #include "runtime/observe/audit_log.hpp"
 
 #include "runtime/access/roles.hpp"
+#include "runtime/encoding/controls.hpp"
+#include "runtime/observe/audit_writer.hpp"
 
 #include <nlohmann/json.hpp>
-
-#include <fcntl.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <cstdio>
@@ -95,36 +93,11 @@ nlohmann::ordered_json audited_keys(const std::vector<access_need>& needs) {
 }  // namespace
 
 audit_log::audit_log(std::string path, std::string node, limits most)
-    : path_(std::move(path)), node_(std::move(node)), most_(most) {}
+    : node_(std::move(node)), most_(most),
+      writer_(std::make_unique<audit_writer>(std::move(path), most.file_bytes_max, most.files_max)) {}
 
 audit_log::~audit_log() {
   end_periods(std::chrono::steady_clock::time_point::max());
-  if (file_ >= 0)
-    ::close(file_);
-}
-
-bool audit_log::open() {
-  struct stat about = {};
-  const auto identity = [&] { return decltype(identity_){about.st_dev, about.st_ino}; };
-  // A tool such as logrotate may have moved or truncated the file.
-  if (file_ < 0 || ::lstat(path_.c_str(), &about) != 0 || identity() != identity_) {
-    if (file_ >= 0)
-      ::close(file_);
-    file_ = ::open(path_.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC | O_NOFOLLOW, 0600);
-    if (file_ < 0 || ::fstat(file_, &about) != 0)
-      about = {};
-    identity_ = identity();
-  }
-  bytes_ = static_cast<std::uint64_t>(about.st_size);
-  return file_ >= 0;
-}
-
-void audit_log::rotate() {
-  ::close(file_);
-  file_ = -1;
-  const auto name = [&](int i) { return i == 0 ? path_ : path_ + "." + std::to_string(i); };
-  for (auto i = most_.files_max - 1; i > 0; --i)
-    std::rename(name(i - 1).c_str(), name(i).c_str());
 }
 
 bool audit_log::append(const audit_entry& entry) {
@@ -142,29 +115,17 @@ bool audit_log::append(const audit_entry& entry) {
     line["reason"] = entry.reason;
   if (entry.count > 1)
     line["count"] = entry.count;
-  const auto text = line.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n";
-  if (!open())
-    return false;
-  if (bytes_ > 0 && bytes_ + text.size() > most_.file_bytes_max) {
-    rotate();
-    if (!open())
-      return false;
-  }
-  // A part of a line, on a disk that is full, would spoil the next one, too.
-  const auto written = ::write(file_, text.data(), text.size());
-  if (written != static_cast<ssize_t>(text.size())) {
-    if (written > 0 && ::ftruncate(file_, static_cast<off_t>(bytes_)) != 0)
-      rotate();
-    return false;
-  }
-  bytes_ += text.size();
-  return true;
+  const auto text = line.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  // A request whose beginning is not recorded in time is not executed.
+  return writer_->write(encoding::escape_json_controls(text) + "\n", entry.outcome == "begun"
+                                                                         ? audit_writer::if_late::withdraw
+                                                                         : audit_writer::if_late::keep);
 }
 
 bool audit_log::write(const audit_entry& entry) {
-  const std::lock_guard lock{mutex_};
   if (!is_refusal(entry))
     return append(entry);
+  const std::lock_guard lock{mutex_};
   const auto now = std::chrono::steady_clock::now();
   const auto kind = rejection_kind(entry);
   if (const auto known = alike_.find(kind); known != alike_.end() && known->second.since + alike_for < now)
@@ -182,6 +143,8 @@ bool audit_log::write(const audit_entry& entry) {
 void audit_log::flush(std::chrono::steady_clock::time_point now) {
   const std::lock_guard lock{mutex_};
   end_periods(now - alike_for);
+  if (const auto dropped = writer_->take_dropped(); dropped > 0)
+    static_cast<void>(append({.action = "write audit log", .outcome = "dropped", .count = dropped}));
 }
 
 void audit_log::end_periods(std::chrono::steady_clock::time_point before) {

@@ -7,10 +7,13 @@
 #include <chrono>
 #include <functional>
 #include <map>
+#include <memory>
 #include <mutex>
 #include <string>
 
 namespace quorate {
+
+class audit_writer;
 
 /// Lines of JSON in `<data-dir>/audit.log`, readable by the node's user alone; ten files of 64 MiB, the oldest goes. Thread-safe.
 /// Of refusals that are alike only so many a minute are written, and then how many there were: who is refused must not fill a disk.
@@ -29,26 +32,20 @@ public:
   audit_log(const audit_log&) = delete;
   audit_log& operator=(const audit_log&) = delete;
 
-  /// False where it could not be written: then what needs to be written down must not be done.
+  /// False where it could not be written, or not within audit_writer::wait_max: then what needs to be written down must not be done.
   bool write(const audit_entry& entry);
   /// Writes the counts of suppressed rejections whose minute has ended by `now`. Call it about once a second.
   void flush(std::chrono::steady_clock::time_point now = std::chrono::steady_clock::now());
 
 private:
   [[nodiscard]] bool append(const audit_entry& entry);
-  /// \returns whether there is a file to write to
-  [[nodiscard]] bool open();
-  void rotate();
   /// Writes the counts of the periods that began before `before`, and forgets them.
   void end_periods(std::chrono::steady_clock::time_point before);
 
-  const std::string path_;
   const std::string node_;
   const limits most_;
-  std::mutex mutex_;
-  int file_ = -1;
-  std::pair<std::uint64_t, std::uint64_t> identity_;  ///< device and inode of `file_`
-  std::uint64_t bytes_ = 0;
+  const std::unique_ptr<audit_writer> writer_;
+  std::mutex mutex_;  ///< guards `alike_`
   struct refusals {
     std::chrono::steady_clock::time_point since;
     std::uint64_t count = 0;

@@ -93,11 +93,22 @@ void node_admin::deliver(const std::vector<client_reply>& replies) {
 
 std::optional<std::string> node_admin::welcome(disk_id newcomer) const {
   const auto record = parts_.host.figures().replica.epoch;
-  return record ? welcome_for(newcomer, *record, parts_.storage, parts_.spec) : std::nullopt;
+  const auto read = [this, newcomer, record] {
+    return welcome_for(newcomer, *record, parts_.storage, parts_.spec);
+  };
+  return record ? disk_.read(read).value_or(std::nullopt) : std::nullopt;
 }
 
 std::function<bool(std::string&)> node_admin::backup(wire::SnapshotHead& head) const {
-  return begin_backup(parts_.storage, parts_.spec.machine, head);
+  auto begun = disk_.read([this, head] {
+    auto described = head;
+    auto pieces = begin_backup(parts_.storage, parts_.spec.machine, described);
+    return std::pair{std::move(pieces), std::move(described)};
+  });
+  if (!begun)
+    return nullptr;
+  head = std::move(begun->second);
+  return std::move(begun->first);
 }
 
 std::function<bool(std::string&)> node_admin::etcd_backup(wire::SnapshotHead& head) const {

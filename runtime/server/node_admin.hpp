@@ -8,6 +8,7 @@
 #include "runtime/recovery/node_storage.hpp"
 #include "runtime/server/node_cuts.hpp"
 #include "runtime/server/node_shard_backups.hpp"
+#include "runtime/server/timed_reader.hpp"
 
 #include <map>
 #include <mutex>
@@ -69,6 +70,8 @@ private:
   std::mutex mutex_;
   std::map<token, reply_handler> pending_;
   std::uint64_t last_number_ = 0;
+  /// For reads on the ports' threads. The last member, because they use the others.
+  mutable timed_reader disk_{std::chrono::seconds{2}};
 };
 
 }  // namespace quorate

@@ -119,6 +119,20 @@ void node_monitor::instrument(node_host_setup& setup) {
 void node_monitor::observe(const observed& parts, std::vector<port_figures> ports) {
   parts_ = parts;
   ports_ = std::move(ports);
+  if (!facts_.empty)
+    read_bootstrap();
+}
+
+node_monitor::store_figures node_monitor::stores() const {
+  static_cast<void>(disk_.read([this] {
+    const store_figures found{storage_.state->disk_bytes(), storage_.shards->disk_bytes(),
+                              storage_.state->figures()};
+    const std::lock_guard lock{mutex_};
+    stores_ = found;
+    return true;
+  }));
+  const std::lock_guard lock{mutex_};
+  return stores_;
 }
 
 page_facts node_monitor::facts() const {
@@ -127,7 +141,8 @@ page_facts node_monitor::facts() const {
   f.http = parts_.http->figures();
   f.journal_batches = storage_.journal->batches();
   f.journal_bytes = storage_.journal->disk_bytes();
-  f.state_bytes = storage_.state->disk_bytes() + storage_.shards->disk_bytes();
+  const auto sizes = stores();
+  f.state_bytes = sizes.state_bytes + sizes.shard_bytes;
   f.shards = parts_.host->shard_figures();
   f.room = parts_.disks->figures();
   for (const auto& [id, link] : parts_.links->others())
@@ -162,7 +177,9 @@ std::string node_monitor::cluster() const {
                          : std::nullopt};
   };
   const auto found = disk_.read(std::bind_front(gather, true));
-  std::tie(shown.replicas_set_aside, shown.history) = found ? *found : gather(false);
+  // Before `read_bootstrap`, even the lineage comes from the journal.
+  if (found || cluster_id_ != 0)
+    std::tie(shown.replicas_set_aside, shown.history) = found ? *found : gather(false);
   return cluster_page(shown, board);
 }
 
@@ -245,20 +262,28 @@ cluster_status node_monitor::status_on(const status_board::contents& board) cons
 }
 
 std::uint64_t node_monitor::cluster_id() const {
-  if (const auto known = cluster_id_.load(); known != 0)
-    return known;
+  if (cluster_id_ == 0)
+    static_cast<void>(disk_.read([this] {
+      read_bootstrap();
+      return true;
+    }));
+  return cluster_id_;
+}
+
+void node_monitor::read_bootstrap() const {
   const auto saved = storage_.bootstrap().value_or(wire::Hello{});
+  if (saved.phase() == wire::Hello::BLANK)
+    return;
+  if (parts_.history != nullptr)
+    static_cast<void>(parts_.history->lineage());
   auto id = hash_bytes(saved.founding().lineage(), facts_.cluster);
   for (const auto& one : saved.founding().members())
     id = hash_bytes(id ^ one.disk(), one.name());
-  id |= 1;
-  if (saved.phase() != wire::Hello::BLANK)
-    cluster_id_ = id;
-  return id;
+  cluster_id_ = id | 1;
 }
 
 std::uint64_t node_monitor::state_bytes() const {
-  return storage_.state->disk_bytes();
+  return stores().state_bytes;
 }
 
 std::string node_monitor::sampled_metrics() const {
@@ -290,7 +315,7 @@ metric_facts node_monitor::metric_facts_with(http_traffic http) const {
   f.journal_syncs = storage_.journal->syncs();
   f.journal_written = storage_.journal->written_bytes();
   f.state_flushes = storage_.state->flush_times();
-  f.state = storage_.state->figures();
+  f.state = stores().state;
   f.state.memtable_bytes += storage_.shards->resources().memtable_usage();
   f.state.cache_bytes += storage_.shards->resources().cache_usage();
   for (const auto& [other, link] : parts_.links->others())
@@ -324,7 +349,9 @@ std::vector<std::pair<std::string, double>> node_monitor::machine_figures() cons
 }
 
 std::string node_monitor::actor_status() const {
-  return actor_status_page(actors_.figures(parts_.host->shard_figures()));
+  const auto figures =
+      disk_.read([this, shards = parts_.host->shard_figures()] { return actors_.figures(shards); });
+  return figures ? actor_status_page(*figures) : std::string{};
 }
 
 std::string node_monitor::console(std::uint64_t since) const {
@@ -340,9 +367,10 @@ std::string node_monitor::console(std::uint64_t since) const {
 }
 
 wire::Figures node_monitor::gauges(const status_board::contents& board) {
-  if (samples_++ % 10 == 0)
-    data_bytes_ =
-        storage_.journal->disk_bytes() + storage_.state->disk_bytes() + storage_.shards->disk_bytes();
+  if (samples_++ % 10 == 0) {
+    const auto sizes = stores();
+    data_bytes_ = storage_.journal->disk_bytes() + sizes.state_bytes + sizes.shard_bytes;
+  }
   const auto room = parts_.disks->figures();
   wire::Figures out;
   out.set_version(std::string{version});

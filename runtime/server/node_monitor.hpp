@@ -93,6 +93,7 @@ public:
   [[nodiscard]] std::uint64_t state_bytes() const override;
   [[nodiscard]] std::string metrics() const override;
   [[nodiscard]] std::string sampled_metrics() const override;
+  /// Empty while the disk hangs.
   [[nodiscard]] std::string actor_status() const override;
   [[nodiscard]] std::optional<std::string> trace(const std::string& id) const override {
     return tracer_.find(id);
@@ -105,6 +106,16 @@ public:
   [[nodiscard]] page_facts facts() const;
 
 private:
+  struct store_figures {
+    std::uint64_t state_bytes = 0;
+    std::uint64_t shard_bytes = 0;
+    rocks_figures state = {};
+  };
+
+  /// Returns the last ones while the disk hangs.
+  [[nodiscard]] store_figures stores() const;
+  /// Caches what follows from the node's bootstrap record. Reads the journal, so it waits for a write that hangs.
+  void read_bootstrap() const;
   [[nodiscard]] std::vector<health_check> readiness(const status_board::contents& board) const;
   [[nodiscard]] metric_facts metric_facts_with(http_traffic http) const;
   [[nodiscard]] cluster_status status_on(const status_board::contents& board) const;
@@ -114,7 +125,7 @@ private:
   [[nodiscard]] std::vector<std::pair<std::string, double>> machine_figures() const;
   /// Empty without TLS.
   [[nodiscard]] std::vector<certificate_expiry> expiries(bool with_peer_certificates = true) const;
-  /// \pre the node has a cluster
+  /// Returns 0 if the disk has hung since the node got its cluster. \pre it has one
   [[nodiscard]] std::uint64_t cluster_id() const;
 
   const cluster_spec& spec_;
@@ -135,8 +146,9 @@ private:
   mutable shard_probe shard_probe_;
   request_tracer tracer_;
   figures_sampler sampler_;
-  mutable std::atomic<std::uint64_t> cluster_id_ = 0;  ///< 0 until it is first needed
-  mutable std::mutex mutex_;                           ///< guards the next two, and reports to `tracer_`
+  mutable std::atomic<std::uint64_t> cluster_id_ = 0;  ///< 0 until `read_bootstrap` finds a cluster
+  mutable std::mutex mutex_;                           ///< guards the next three, and reports to `tracer_`
+  mutable store_figures stores_;
   http_traffic sampled_;
   std::string scale_down_blocked_;
   const std::chrono::steady_clock::time_point started_ = std::chrono::steady_clock::now();

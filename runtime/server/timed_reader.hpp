@@ -14,7 +14,10 @@ namespace quorate {
 /// Runs one read at a time on another thread. The destructor waits for it. Thread-safe.
 class timed_reader {
 public:
-  /// Returns nothing after half a second, and at once while an earlier read is overdue. `work` may outlive the call.
+  timed_reader() = default;
+  explicit timed_reader(std::chrono::milliseconds patience) : patience_(patience) {}
+
+  /// Returns nothing after `patience`, and at once while an earlier read is overdue. `work` may outlive the call.
   template <class Work>
   [[nodiscard]] std::optional<std::invoke_result_t<Work>> read(Work work) {
     const std::lock_guard lock{mutex_};
@@ -26,7 +29,7 @@ public:
       const storage_failure_scope scope{[this](const std::string& why) { failure_ = why; }};
       result->emplace(work());
     });
-    return ends_within(std::chrono::milliseconds{500}) ? std::move(*result) : std::nullopt;
+    return ends_within(patience_) ? std::move(*result) : std::nullopt;
   }
 
 private:
@@ -40,6 +43,7 @@ private:
     return true;
   }
 
+  const std::chrono::milliseconds patience_{500};
   std::mutex mutex_;
   std::string failure_;
   std::future<void> running_;

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """A node whose disk hangs keeps its memory bounded, answers status requests and catches up afterwards."""
+import contextlib
+import json
 import os
 import unittest
 
@@ -39,3 +41,57 @@ class HungDisk(unittest.TestCase):
                 control.unlink()
             wait_until("the last value", lambda: n3.request("GET", "/kv/k").body == last)
             self.assertEqual(n3.log().count(" boot "), 2)
+
+
+class HungWrites(unittest.TestCase):
+    def setUp(self):
+        self.cluster = self.enterContext(Cluster(1, etcd=True))
+        self.control = self.cluster.path / "hung"
+        [self.node] = self.cluster.start(**preloading("hung_writes", QUORATE_HUNG_WRITES=str(self.control)))
+
+    @contextlib.contextmanager
+    def hanging(self, name):
+        self.control.write_text(str(self.node.directory.resolve() / name))
+        try:
+            yield
+        finally:
+            self.control.unlink()
+
+    def check_probes(self):
+        for path in "/livez", "/metrics", "/cluster", "/console/state":
+            self.node.ok("GET", path)
+        for path in "/livez", "/metrics":
+            self.node.ok("GET", path, etcd=True)
+        self.node.ok("POST", "/v3/maintenance/status", {}, etcd=True)
+
+    def audit(self):
+        return [json.loads(line) for line in (self.node.directory / "audit.log").read_text().splitlines()]
+
+    def test_only_audited_requests_fail_while_the_audit_log_hangs(self):
+        with self.hanging("audit.log"):
+            self.assertEqual(self.node.request("GET", "/kv/a", identity=None).status, 401)
+            for _ in range(100):
+                response = self.node.request("PUT", "/access/users/ada", {"roles": ["reader"]})
+                self.assertEqual((response.status, response.json()["error"]), (503, "audit_failed"))
+            response = self.node.request("POST", "/v3/auth/role/add", {"name": "late"}, etcd=True)
+            self.assertNotEqual(response.status, 200)
+            self.node.ok("PUT", "/kv/a", "1")
+            self.check_probes()
+        wait_until("the audit log", lambda: self.node.request("PUT", "/access/users/bob", {}).status == 200)
+        self.assertNotIn(b"ada", self.node.ok("GET", "/access/users").body)
+        self.assertNotIn(b"late", self.node.ok("GET", "/access/roles").body)
+        lines = [(line["action"], line["outcome"]) for line in self.audit()]
+        self.assertIn(("GET /kv/a", "unauthenticated"), lines)
+        self.assertIn(("PUT /access/users/ada", "audit_failed"), lines)
+        self.assertNotIn(("PUT /access/users/ada", "begun"), lines)
+
+    def test_requests_that_read_the_journal_do_not_hang_with_it(self):
+        welcome = "/cluster/welcome?disk=" + self.node.ok("GET", "/cluster").json()["disk"]
+        with self.hanging("journal"):
+            self.assertNotEqual(self.node.request("PUT", "/kv/a?timeout_ms=100", "1").status, 200)
+            wait_until("a write to hang", self.control.with_suffix(".hit").exists)
+            for path in welcome, "/snapshot?consistency=local":
+                self.node.request("GET", path)
+            self.check_probes()
+        for path in welcome, "/snapshot?consistency=local":
+            wait_until(path, lambda path=path: self.node.request("GET", path).status == 200)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/observe/audit_log.hpp"
 
+#include "runtime/observe/audit_writer.hpp"
 #include "tests/harness/core/temporary_directory.hpp"
 
 #include <doctest/doctest.h>
@@ -12,6 +13,7 @@
 #include <csignal>
 #include <filesystem>
 #include <fstream>
+#include <thread>
 
 using namespace quorate;
 
@@ -106,6 +108,31 @@ TEST_CASE("it keeps so many files, and says when it cannot write") {
   CHECK(std::filesystem::file_size(full) == size);
   CHECK(small.write({"", "", "", "third", "ok"}));
   CHECK(lines_of(full).size() == 2);
+}
+
+TEST_CASE("while the file hangs, lines wait in bounded memory, and the others are counted") {
+  const testing::temporary_directory place;
+  const auto file = place.path() / "audit.log";
+  // Opening it for writing blocks until there is a reader.
+  REQUIRE(::mkfifo(file.c_str(), 0600) == 0);
+  audit_log log{file, "n1"};
+  CHECK_FALSE(log.write({.action = "first", .outcome = "begun"}));
+  CHECK_FALSE(log.write({.action = "refused", .outcome = "begun"}));
+  constexpr std::size_t sent = 100;
+  constexpr std::size_t action_bytes = 64 * 1024;
+  for (std::size_t i = 0; i < sent; ++i)
+    CHECK_FALSE(log.write({.action = std::string(action_bytes, 'a'), .outcome = "ok"}));
+
+  std::filesystem::rename(file, place.path() / "pipe");
+  const std::ifstream reader{place.path() / "pipe"};
+  while (!log.write({.action = "last", .outcome = "begun"}))
+    std::this_thread::yield();
+  log.flush();
+  const auto lines = lines_of(file);
+  const auto kept = audit_writer::queued_bytes_max / action_bytes - 1;
+  REQUIRE(lines.size() == kept + 2);
+  CHECK(lines.back()["outcome"] == "dropped");
+  CHECK(lines.back()["count"] == sent - kept);
 }
 
 }  // namespace audit_log_test

@@ -291,7 +291,10 @@ page_result trim_actor_events(const page_request& asked, const edge_backend& nod
 page_result get_actor_status(const page_request&, const edge_backend& node) {
   if (node.monitor == nullptr)
     return error_answer(http_error::not_found, "This endpoint is not available on this node.");
-  return http_answer{.body = node.monitor->actor_status()};
+  auto page = node.monitor->actor_status();
+  if (page.empty())
+    return error_answer(http_error::not_ready, "This node's disk did not respond in time; try again.");
+  return http_answer{.body = std::move(page)};
 }
 
 page_result get_actor_backlog(const page_request& asked, const edge_backend& node) {

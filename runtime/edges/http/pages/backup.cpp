@@ -25,7 +25,8 @@ http_answer stream_backup(const edge_backend& backend, bool current) {
     answer.pieces = backend.snapshot();
   }
   if (!answer.pieces)
-    return error_answer(errc::not_founded, "This node has not joined a cluster yet.");
+    return error_answer(errc::not_founded,
+                        "This node has not joined a cluster yet, or its disk does not respond.");
   answer.fields.add("X-Quorate-Consistency", current ? "linearizable" : "local");
   return answer;
 }
