@@ -2,6 +2,7 @@
 #include "runtime/cli/endpoints.hpp"
 
 #include "runtime/encoding/hex.hpp"
+#include "runtime/http_client/built_in_endpoints.hpp"
 
 #include <poll.h>
 
@@ -180,6 +181,7 @@ http_client::result endpoints::attempt(const request& what, http_client::limits 
     if (!open_)
       open_ = std::make_unique<http_client::connection>(node, secure ? tls_ : nullptr);
     http_client::request out{what.method, target, what.body, what.fields};
+    http_client::ask_for_built_in(out);
     if (!who_.authorization.empty() && (secure || !who_.optional_on_loopback))
       out.fields["Authorization"] = who_.authorization;
     auto result = open_->send(out, within, sink);

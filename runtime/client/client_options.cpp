@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Turns connection settings into the peer addresses and TLS files of a client.
 #include "runtime/client/client.hpp"
+#include "runtime/http_client/built_in_endpoints.hpp"
 #include "runtime/http_client/connection.hpp"
 
 #include <nlohmann/json.hpp>
@@ -75,6 +76,7 @@ std::optional<http_client::error> look_up_at(const http_client::address& endpoin
   const auto secure =
       endpoint.scheme == url_scheme::unspecified ? !user.ca.empty() : endpoint.scheme == url_scheme::https;
   http_client::request request{.target = "/cluster/peers"};
+  http_client::ask_for_built_in(request);
   if (!user.authorization().empty() && (secure || endpoint.is_local()))
     request.fields["Authorization"] = user.authorization();
   http_client::connection connection{endpoint, secure ? std::make_shared<const http_client::client_tls>(user)

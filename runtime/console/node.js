@@ -45,6 +45,8 @@ export async function ask(path, options = {}) {
       credentials,
       cache: "no-store",
       headers: {
+        // This also shows that the page is the node's own, where a proxy has rewritten Host.
+        "X-Quorate-Endpoint": "built-in",
         ...(sent && {Authorization: authorizationOf(sent)}),
         ...(body && {"Content-Type": "application/json"}),
       },

@@ -2,7 +2,7 @@
 #include "runtime/server/running_node.hpp"
 
 #include "runtime/edges/http/http_backend.hpp"
-#include "runtime/edges/http/pages/pages.hpp"
+#include "runtime/edges/http/pages/custom_routes.hpp"
 #include "runtime/files/process_limits.hpp"
 #include "runtime/instances/pool_host.hpp"
 #include "runtime/machines/machines.hpp"
@@ -220,6 +220,8 @@ status running_node::assembly::start_parts() {
     return failed;
 
   auto options = http_options_of(boot_, lineage);
+  for (const auto& warning : custom_route_warnings(options.pages))
+    log_.write(severity::warning, "gateway", warning);
   if (boot_.client_tls)
     options.streams = boot_.client_tls->streams_for_anybody(access_->refusal_recorder("gateway"));
   watch_disks();

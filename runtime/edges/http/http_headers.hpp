@@ -22,6 +22,9 @@ struct request_fields {
   std::string_view origin = {};
   /// Set by the connection. Only a bearer token authenticates such a request.
   bool is_from_allowed_origin = false;
+  std::string_view host = {};
+  std::string_view forwarded_host = {};  ///< X-Forwarded-Host
+  bool wants_built_in = false;           ///< "X-Quorate-Endpoint: built-in"
 };
 
 /// Whether a text can stand in a field: visible characters of ASCII, and spaces between them.

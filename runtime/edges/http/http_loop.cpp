@@ -31,8 +31,12 @@ http_options completed(http_options options) {
   return options;
 }
 
-std::string name_of(const http_page& page) {
-  return text(page.methods) + " " + std::string{page.path};
+std::string name_of(const http_page& page, std::span<const http_page> all) {
+  const auto takes_name = [&](const http_page& other) {
+    return other.is_custom && !page.is_custom && other.methods == page.methods && other.path == page.path;
+  };
+  return text(page.methods) + " " + std::string{page.path} +
+         (std::ranges::any_of(all, takes_name) ? " (built-in)" : "");
 }
 
 channel_settings channel_settings_of(const http_options& options) {
@@ -223,7 +227,7 @@ void http_loop::take_connection(tcp::socket socket, bool full) {
 }
 
 void http_loop::report(const http_page* page, request_report what, http_answer& answer) {
-  what.page = page == nullptr ? "none" : name_of(*page);
+  what.page = page == nullptr ? "none" : name_of(*page, options_.pages);
   if (const auto parent = channel_.reporter().report(std::move(what)); !parent.empty())
     answer.fields.add("traceparent", parent);
 }
@@ -240,7 +244,7 @@ void http_loop::note_lag(http_connection::clock::time_point now) {
 http_traffic http_loop::traffic(bool sample) {
   http_traffic out;
   for (const auto& [page, counts] : answered_)
-    out.pages[page == nullptr ? "none" : name_of(*page)] = counts;
+    out.pages[page == nullptr ? "none" : name_of(*page, options_.pages)] = counts;
   out.received_bytes = received_bytes_;
   out.sent_bytes = sent_bytes_;
   out.streams = streams_.size();

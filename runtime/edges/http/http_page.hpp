@@ -148,6 +148,7 @@ struct http_page {
   http_answer (*reconfigured)(const reconfiguration_reply& reply) = nullptr;
   std::chrono::milliseconds timeout_max = std::chrono::seconds{60};  ///< of the parameter "timeout_ms"
   std::optional<std::chrono::milliseconds> timeout_default = {};     ///< unset: that of the cluster
+  bool is_custom = false;                                            ///< set by `add_page`
 };
 
 /// The response header that names the shard of a keyspace request.

@@ -91,11 +91,14 @@ struct request_text {
   std::string traceparent;
   std::string fetch_site;
   std::string origin;
+  std::string host;
+  std::string forwarded_host;
   std::string body;
   http_parser::field_list all_fields;
   bool streamed = false;  ///< the same for all requests
   bool is_http_1_0 = false;
   bool expects_continue = false;
+  bool wants_built_in = false;
   bool chunked = false;
   bool encoded = false;     ///< the body's content, in a way that we do not undo
   std::size_t hosts = 0;    ///< Host fields
@@ -117,8 +120,10 @@ struct request_text {
     traceparent.clear();
     fetch_site.clear();
     origin.clear();
+    host.clear();
+    forwarded_host.clear();
     all_fields.clear();
-    is_http_1_0 = expects_continue = chunked = encoded = false;
+    is_http_1_0 = expects_continue = wants_built_in = chunked = encoded = false;
     hosts = lengths = 0;
     fault.reset();
   }
@@ -154,6 +159,8 @@ private:
         refuse(http_error::malformed_request, "Duplicate Host header.", error);
       else if (!is_host_and_port(view_of(value)))
         refuse(http_error::malformed_request, "The Host header must be host or host:port.", error);
+      else
+        text_.host = view_of(value);
       break;
     case http::field::expect:
       on_expect(view_of(value), error);
@@ -204,6 +211,10 @@ private:
         text_.fetch_site = view_of(value);
       else if (equals_ignoring_case(view_of(spelt), "traceparent"))
         text_.traceparent = view_of(value);
+      else if (equals_ignoring_case(view_of(spelt), "x-forwarded-host") && !is_header_done())
+        text_.forwarded_host.append(text_.forwarded_host.empty() ? "" : ",").append(view_of(value));
+      else if (equals_ignoring_case(view_of(spelt), "x-quorate-endpoint"))
+        text_.wants_built_in = view_of(value) == "built-in";
       break;
     }
   }
@@ -425,8 +436,9 @@ std::string_view http_parser::body() const {
 }
 request_fields http_parser::fields() const {
   const auto& text = reader_->text();
-  return {text.last_event, text.content_type,  text.if_match,    text.if_none_match, text.idempotency_key,
-          text.range,      text.authorization, text.traceparent, text.fetch_site,    text.origin};
+  return {text.last_event, text.content_type,  text.if_match,       text.if_none_match, text.idempotency_key,
+          text.range,      text.authorization, text.traceparent,    text.fetch_site,    text.origin,
+          false,           text.host,          text.forwarded_host, text.wants_built_in};
 }
 bool http_parser::keep_alive() const {
   return reader_->beast().keep_alive();

@@ -102,10 +102,12 @@ std::variant<patience, http_answer> read_patience(const http_page& page, const h
 
 std::variant<http_call, http_answer> call(const http_page& page, const page_request& asked,
                                           const edge_backend& backend, std::chrono::milliseconds timeout) {
-  if (const auto unsupported = backend.check_route ? backend.check_route(page.path) : std::nullopt)
-    return error_answer(
-        unsupported->code == errc::not_founded ? http_error::not_founded : http_error::not_spoken,
-        unsupported->message, backend.refusal_fields ? backend.refusal_fields(page.path) : "");
+  // What a built-in route needs says nothing about a custom one with the same path.
+  const auto path = page.is_custom ? std::string_view{} : page.path;
+  if (const auto unsupported = backend.check_route ? backend.check_route(path) : std::nullopt)
+    return error_answer(unsupported->code == errc::not_founded ? http_error::not_founded
+                                                               : http_error::not_spoken,
+                        unsupported->message, backend.refusal_fields ? backend.refusal_fields(path) : "");
   auto read = read_patience(page, asked.query, timeout);
   if (auto* fault = std::get_if<http_answer>(&read))
     return std::move(*fault);
@@ -150,6 +152,23 @@ std::variant<http_call, http_answer> call(const http_page& page, const page_requ
 
 }  // namespace
 
+bool paths_overlap(std::string_view one, std::string_view other) {
+  auto a = split_path(one);
+  auto b = split_path(other);
+  // A key covers as many segments as the other path needs.
+  const auto stretch = [](std::vector<std::string_view>& segments, std::size_t size) {
+    segments.insert(std::ranges::find(segments, any_segment), size - segments.size(), any_segment);
+  };
+  if (has_key_segment(one) && a.size() < b.size())
+    stretch(a, b.size());
+  if (has_key_segment(other) && b.size() < a.size())
+    stretch(b, a.size());
+  const auto covers = [](std::string_view pattern, std::string_view text) {
+    return pattern == text || (!text.empty() && (is_placeholder(pattern) || pattern == keyspace_segment));
+  };
+  return std::ranges::equal(a, b, [&](auto x, auto y) { return covers(x, y) || covers(y, x); });
+}
+
 http_routes::http_routes(std::span<const http_page> pages) : pages_(pages) {
   for (const auto& page : pages) {
     ENSURE(page.handle &&
@@ -184,6 +203,14 @@ bool http_routes::route::matches(std::span<const std::string> target) const {
   return true;
 }
 
+bool http_routes::route::wins_over(const route& other, bool wants_built_in) const {
+  if (wants_built_in && page->is_custom != other.page->is_custom)
+    return !page->is_custom;
+  // A row with a suffix such as "/increment" wins over one that takes the suffix as part of the key.
+  // Otherwise the later row wins, and custom rows come last.
+  return segments.size() >= other.segments.size();
+}
+
 std::string http_routes::route::name_in(std::span<const std::string> target) const {
   if (name_at == segments.size())
     return {};
@@ -195,28 +222,27 @@ std::string http_routes::route::name_in(std::span<const std::string> target) con
   return name;
 }
 
-http_routes::match http_routes::find_row(std::span<const std::string> segments, http_method method) const {
+http_routes::match http_routes::find_row(std::span<const std::string> segments, http_method method,
+                                         bool wants_built_in) const {
   match out;
   for (const auto& row : routes_) {
     if (!row.matches(segments))
       continue;
     out.path = row.page->path;
     out.allow |= with_implied(row.page->methods);
-    // A row with a suffix such as "/increment" wins over one that takes the suffix as part of the key.
-    if (row.page->methods.has(method) &&
-        (out.row == nullptr || row.segments.size() >= out.row->segments.size()))
+    if (row.page->methods.has(method) && (out.row == nullptr || row.wins_over(*out.row, wants_built_in)))
       out.row = &row;
   }
   return out;
 }
 
-std::variant<http_routes::match, http_answer> http_routes::find_without_slash(http_target& target,
-                                                                              http_method method) const {
+std::variant<http_routes::match, http_answer>
+http_routes::find_without_slash(http_target& target, http_method method, bool wants_built_in) const {
   target.segments.back() = any_segment;
-  const auto named = find_row(target.segments, method);
+  const auto named = find_row(target.segments, method, wants_built_in);
   target.segments.pop_back();
   // Served in place: a load balancer's probe would count a redirect as healthy.
-  const auto plain = find_row(target.segments, method);
+  const auto plain = find_row(target.segments, method, wants_built_in);
   // "DELETE /leases/$id" with an empty variable must not reach another endpoint.
   if (named.row != nullptr || (plain.row == nullptr && !named.allow.empty()))
     return error_answer(http_error::bad_path, "A name is missing after " + in_quotes(target.path) +
@@ -243,17 +269,18 @@ std::variant<http_call, http_answer> http_routes::find(const http_request& reque
     return options_answer(allowed_somewhere_);
   // The answer to HEAD is that to GET; whoever sends it leaves the body out.
   const auto method = asked == http_method::head ? http_method::get : *asked;
-  auto found = find_row(wanted.segments, method);
+  const auto wants_built_in = request.fields.wants_built_in;
+  auto found = find_row(wanted.segments, method, wants_built_in);
   const auto in_keyspace = wanted.segments.size() > 2 && wanted.segments[0] == "keyspaces";
   if (found.allow.empty() && !wanted.segments.empty()) {
     if (wanted.segments.back().empty()) {
-      auto other = find_without_slash(wanted, method);
+      auto other = find_without_slash(wanted, method, wants_built_in);
       if (auto* answer = std::get_if<http_answer>(&other))
         return std::move(*answer);
       found = std::get<match>(other);
     } else {
       wanted.segments.emplace_back();
-      if (const auto* row = find_row(wanted.segments, method).row;
+      if (const auto* row = find_row(wanted.segments, method, wants_built_in).row;
           row != nullptr && row->name_in(wanted.segments).empty())
         return redirect_to_directory(row->page->path);
     }

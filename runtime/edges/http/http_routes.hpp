@@ -43,9 +43,13 @@ struct http_call {
 /// Whether somebody may have a page: called before the page does anything. The answer where he may not.
 using page_guard = std::function<std::optional<http_answer>(const http_page& page)>;
 
+/// Whether some target matches both paths, which are written as in `http_page`.
+[[nodiscard]] bool paths_overlap(std::string_view one, std::string_view other);
+
 /// Finds what a request asks for among some pages. HEAD, OPTIONS, the methods in Allow and what is not there
 /// follow from the rows. In paths that begin with "/kv/{name}", also behind "/keyspaces/{keyspace}", the name may
-/// contain slashes; other paths may have a trailing slash.
+/// contain slashes; other paths may have a trailing slash. If a custom and a built-in row take a request, the
+/// custom one gets it, unless the request has request_fields::wants_built_in.
 class http_routes {
 public:
   /// The pages must outlive the routes.
@@ -69,6 +73,8 @@ private:
     std::size_t keyspace_at = 0;  ///< the same for {keyspace}
 
     [[nodiscard]] bool matches(std::span<const std::string> target) const;
+    /// Whether this row gets a request that the earlier row `other` also takes.
+    [[nodiscard]] bool wins_over(const route& other, bool wants_built_in) const;
     /// Returns the decoded text for {name}; empty if the path has none. \pre matches(target)
     [[nodiscard]] std::string name_in(std::span<const std::string> target) const;
   };
@@ -77,10 +83,11 @@ private:
     const route* row = nullptr;  ///< the row for the method; null where there is none
     method_set allow;            ///< what the path takes; empty: there is no such page
   };
-  [[nodiscard]] match find_row(std::span<const std::string> segments, http_method method) const;
+  [[nodiscard]] match find_row(std::span<const std::string> segments, http_method method,
+                               bool wants_built_in) const;
   /// For a target that matches no row and ends in a slash: removes the slash, or reports a missing name.
-  [[nodiscard]] std::variant<match, http_answer> find_without_slash(http_target& target,
-                                                                    http_method method) const;
+  [[nodiscard]] std::variant<match, http_answer> find_without_slash(http_target& target, http_method method,
+                                                                    bool wants_built_in) const;
 
   std::span<const http_page> pages_;
   std::vector<route> routes_;

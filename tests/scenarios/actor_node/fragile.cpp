@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A node whose actor has bugs, for actor_safety_test.py. RELEASE selects a variant of the program. With EMBEDDED
-// set, it runs an embedded_node. CUSTOM_SERVICE adds a state machine.
+// set, it runs an embedded_node. CUSTOM_SERVICE adds a state machine, and CUSTOM_ROUTES the GET endpoints that it lists.
 #include "actors/sanitized.hpp"
 #include "quorate/node.hpp"
 #include "quorate/replicate.hpp"
+#include "runtime/edges/http/pages/pages.hpp"
 #include "runtime/process.hpp"
 #include "runtime/process_start.hpp"
 #include "tests/runtime/machines/tally_machine.hpp"
@@ -16,6 +17,8 @@
 
 #include <cstdio>
 #include <cstdlib>
+#include <list>
+#include <sstream>
 #include <thread>
 
 namespace {
@@ -93,12 +96,35 @@ std::vector<quorate::replicated_actor> actors_of(const std::string& release) {
   // Once the cluster has enabled this one, the earlier program can no longer run.
   if (release == "doubling")
     actors.push_back(quorate::replicate<ledger, Add>("second"));
+  // An ordinary actor whose message is named like those of workflows.
+  if (release == "renamed")
+    actors.front().handlers.front().name = "quorate.workflow.Add";
   return actors;
+}
+
+std::vector<quorate::http_page> custom_routes() {
+  static std::list<std::string> paths;
+  const auto* listed = std::getenv("CUSTOM_ROUTES");
+  std::istringstream words{listed != nullptr ? listed : ""};
+  const auto handle = [](const quorate::page_request&, const quorate::edge_backend&) -> quorate::page_result {
+    return quorate::http_answer{.body = R"({"custom":true})"};
+  };
+  std::vector<quorate::http_page> routes;
+  for (std::string path; words >> path;)
+    routes.push_back({.methods = {quorate::http_method::get},
+                      .path = paths.emplace_back(path),
+                      .parameters = {},
+                      .handle = handle,
+                      .right = quorate::page_right::anybody});
+  return routes;
 }
 
 /// Takes --config-file, --node and --data-dir, in this order.
 [[noreturn]] void run_embedded(char** argv, std::vector<quorate::replicated_actor> actors) {
   const auto value = [](std::string_view option) { return std::string{option.substr(option.find('=') + 1)}; };
+  for (const auto& route : custom_routes())
+    if (quorate::add_page(route))
+      std::_Exit(2);
   caf::actor_system_config config;
   config.set("caf.scheduler.policy", "sharing");
   caf::actor_system system{config};
@@ -129,6 +155,7 @@ int main(int argc, char** argv) {
   quorate::begin_process();
   quorate::program_parts parts;
   parts.actors = std::move(actors);
+  parts.pages = custom_routes();
   if (std::getenv("CUSTOM_SERVICE") != nullptr)
     parts.services.push_back({64, "tally", [] { return std::make_unique<quorate::testing::tally>(); }});
   return quorate::run_process(argc, argv, std::move(parts));

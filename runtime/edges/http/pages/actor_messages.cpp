@@ -17,11 +17,11 @@ namespace {
 
 /// Finds a message type by its full name, or by its name without the package if that is unique.
 const message_handler* find_message(const replicated_actor& actor, std::string_view name) {
-  if (const auto* exact = actor.find(name); exact != nullptr && !is_workflow_request(*exact))
+  if (const auto* exact = actor.find(name); exact != nullptr && !is_workflow_request(actor, *exact))
     return exact;
   const message_handler* found = nullptr;
   for (const auto& handler : actor.handlers)
-    if (detail::names_type(name, handler.name) && !is_workflow_request(handler)) {
+    if (detail::names_type(name, handler.name) && !is_workflow_request(actor, handler)) {
       if (found != nullptr)
         return nullptr;
       found = &handler;
@@ -32,7 +32,7 @@ const message_handler* find_message(const replicated_actor& actor, std::string_v
 std::string listed_messages(const replicated_actor& actor) {
   std::vector<std::string> names;
   for (const auto& handler : actor.handlers)
-    if (!is_workflow_request(handler))
+    if (!is_workflow_request(actor, handler))
       names.push_back(handler.name);
   return quorate::listed(names);
 }
@@ -83,8 +83,8 @@ std::optional<http_answer> refusal_before_joining(const edge_backend& node) {
   return health.ok ? std::nullopt : std::optional{error_answer(health.why, health.reason)};
 }
 
-bool is_workflow_request(const message_handler& handler) {
-  return handler.name.starts_with(workflow_messages::prefix);
+bool is_workflow_request(const replicated_actor& actor, const message_handler& handler) {
+  return actor.workflow != nullptr && handler.name.starts_with(workflow_messages::prefix);
 }
 
 bool is_json_callable(const message_handler& handler) {

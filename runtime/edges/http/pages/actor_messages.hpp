@@ -17,8 +17,8 @@ inline constexpr std::size_t json_error_bytes_max = 300;
 /// Returns the replicated actors of this node's program.
 [[nodiscard]] std::span<const replicated_actor> hosted_actors(const edge_backend& node);
 
-/// Whether every workflow has this handler. Such messages have routes of their own.
-[[nodiscard]] bool is_workflow_request(const message_handler& handler);
+/// Whether `actor` is a workflow, and every workflow has this handler. Such messages have routes of their own.
+[[nodiscard]] bool is_workflow_request(const replicated_actor& actor, const message_handler& handler);
 
 /// A node that waits to join has no state machine yet. Its clients must try another node, not be told that the
 /// actor does not exist.

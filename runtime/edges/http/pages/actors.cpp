@@ -26,7 +26,7 @@ page_result get_actors(const page_request&, const edge_backend& node) {
   for (const auto& actor : actors) {
     auto messages = nlohmann::ordered_json::array();
     for (const auto& handler : actor.handlers)
-      if (!handler.is_internal && !is_workflow_request(handler))
+      if (!handler.is_internal && !is_workflow_request(actor, handler))
         messages.push_back(
             {{"name", handler.name},
              {"kind", handler.is_query ? "query" : "command"},

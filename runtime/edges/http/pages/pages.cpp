@@ -2,6 +2,7 @@
 #include "runtime/edges/http/pages/pages.hpp"
 
 #include "runtime/edges/http/http_options.hpp"
+#include "runtime/edges/http/pages/custom_routes.hpp"
 #include "runtime/replicated/pool_interface.hpp"
 
 #include <array>
@@ -546,9 +547,10 @@ status add_page(const http_page& own) {
        own.reconfigured == nullptr))
     return fail("must begin with a slash and have handler functions");
   for (const auto& page : all_pages())
-    if (page.path == own.path && page.methods.meets(own.methods))
+    if (page.path == own.path && page.methods.meets(own.methods) &&
+        (page.is_custom || is_reserved_route(page)))
       return fail("is already registered");
-  all_pages().push_back(own);
+  all_pages().emplace_back(own).is_custom = true;
   return std::nullopt;
 }
 

@@ -14,7 +14,7 @@ namespace quorate {
 /// The table. A new page is a file that defines its functions, and a row.
 [[nodiscard]] std::span<const http_page> http_pages();
 /// One more, of a program's own, before a node is made; what its path and parameters point to lives as long as the program. Fails
-/// where a page of that path takes one of its methods, or where nothing can answer it.
+/// where a custom or reserved route (custom_routes.hpp) has that path and one of its methods, or where nothing can answer it.
 [[nodiscard]] status add_page(const http_page& own);
 
 struct token_clock;

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The table of all pages, and the pages that are answered at once.
+#include "runtime/edges/http/pages/custom_routes.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
 
 #include "tests/runtime/edges/http/parsed_call.hpp"
@@ -90,6 +91,39 @@ TEST_CASE("the table's rows are whole, and no two of them are for the same") {
   CHECK(refusal("GET", "/nowhere")
             .body.find("; try /append_log, /log, /log/watch, /log/trim, /command, /query, /livez, ") !=
         std::string::npos);
+}
+
+TEST_CASE("paths overlap if a target matches both") {
+  const auto overlap = [](std::string_view one, std::string_view other) {
+    CHECK(paths_overlap(one, other) == paths_overlap(other, one));
+    return paths_overlap(one, other);
+  };
+  CHECK(overlap("/a", "/a"));
+  CHECK(overlap("/a/{name}", "/{name}/b"));
+  CHECK(overlap("/keyspaces/{keyspace}/{message}", "/keyspaces/k/split"));
+  CHECK(overlap("/kv/{name}", "/kv/a/b/c"));
+  CHECK(overlap("/kv/{name}/increment", "/kv/a/b/{name}"));
+  CHECK_FALSE(overlap("/kv/{name}/increment", "/kv/a/b/c"));
+  CHECK_FALSE(overlap("/a/{name}", "/a/b/c"));
+  CHECK_FALSE(overlap("/a/{name}", "/a/"));
+  CHECK_FALSE(overlap("/a", "/b"));
+}
+
+// For example, POST /actors/{name}/pause would hide the message "pause", and GET /kv/{name}/size the key "a/size".
+TEST_CASE("no built-in route hides an actor, message, pool, workflow, keyspace or key") {
+  const auto pages = http_pages();
+  for (std::size_t i = 0; i < pages.size(); ++i)
+    for (const auto& later : pages.subspan(i + 1)) {
+      CAPTURE(pages[i].path);
+      CAPTURE(later.path);
+      // The names of the console's files are not a user's.
+      if (pages[i].methods.meets(later.methods) && later.path != "/console/state")
+        CHECK_FALSE(paths_overlap(pages[i].path, later.path));
+    }
+}
+
+TEST_CASE("no route becomes reserved, because a released program may have it") {
+  CHECK(std::ranges::count_if(http_pages(), is_reserved_route) == 56);
 }
 
 TEST_CASE("rows of one path are told apart by method, and paths by all their segments") {
