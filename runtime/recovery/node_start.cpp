@@ -7,6 +7,7 @@
 #include "runtime/members/founding.hpp"
 #include "runtime/members/history_guard.hpp"
 #include "runtime/recovery/backup.hpp"
+#include "runtime/recovery/configured_http.hpp"
 #include "runtime/recovery/node_return.hpp"
 #include "runtime/recovery/peer_survey.hpp"
 #include "runtime/recovery/waiting_room.hpp"
@@ -82,7 +83,10 @@ private:
   [[nodiscard]] status open_room() {
     if (setup_.before_waiting)
       setup_.before_waiting();
-    return room_.emplace(setup_.http_port.share(), setup_.facts, streams_while_waiting(setup_)).failed();
+    return room_
+        .emplace(setup_.http_port.share(), setup_.facts, streams_while_waiting(setup_),
+                 configured_http(setup_.spec, setup_.self))
+        .failed();
   }
 
   [[nodiscard]] start_decision decide() {

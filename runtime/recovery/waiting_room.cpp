@@ -8,9 +8,9 @@
 
 namespace quorate {
 
-waiting_room::waiting_room(listening_socket socket, page_facts facts, stream_factory streams)
+waiting_room::waiting_room(listening_socket socket, page_facts facts, stream_factory streams,
+                           http_options options)
     : facts_(std::move(facts)) {
-  http_options options;
   options.node = facts_.name;
   options.streams = std::move(streams);
   options.pages = http_pages();

@@ -16,7 +16,8 @@ namespace quorate {
 class waiting_room : private admin_backend {
 public:
   /// `facts`: of the node, as its page shows them.
-  waiting_room(listening_socket socket, page_facts facts, stream_factory streams = plain_streams);
+  waiting_room(listening_socket socket, page_facts facts, stream_factory streams = plain_streams,
+               http_options options = {});
   ~waiting_room() override;
   waiting_room(const waiting_room&) = delete;
   waiting_room& operator=(const waiting_room&) = delete;

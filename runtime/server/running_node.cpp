@@ -9,6 +9,7 @@
 #include "runtime/messages/shell/register_messages.hpp"
 #include "runtime/observe/console_feed.hpp"
 #include "runtime/observe/hexadecimal.hpp"
+#include "runtime/recovery/configured_http.hpp"
 #include "runtime/recovery/disk_shard_stores.hpp"
 #include "runtime/recovery/random_number.hpp"
 #include "runtime/recovery/scratch_state.hpp"
@@ -53,27 +54,14 @@ transport_peer peer_of(const node_spec& n) {
 }
 
 http_options http_options_of(const booted_node& node, std::uint64_t lineage) {
-  using std::chrono::milliseconds;
-  const auto& spec = node.spec;
-  http_options options;
-  options.node = node.self.name;
+  auto options = configured_http(node.spec, node.self);
   options.edge = http_edge;
-  options.restricted = is_restricted(spec, node.self);
   options.lineage = lineage == 0 ? "" : hexadecimal(lineage);
   options.connections_max = node.files.connections;
-  options.streams_max = spec.limits.streams;
   options.turned_away_max = node.files.turned_away;
   options.answers = std::make_shared<answer_budget>(options.answer_bytes_max);
-  options.answer_timeout = std::chrono::duration_cast<milliseconds>(spec.timeouts.request);
-  options.requests_in_flight_max = spec.limits.requests_in_flight;
-  options.pages = http_pages();
   options.converted_aside_above = 64 * 1024;
   options.repeats_reads = true;
-  options.slow_request = std::chrono::duration_cast<milliseconds>(spec.observe.slow_request);
-  options.trace_ratio = spec.observe.trace_ratio;
-  options.allowed_origins = spec.allowed_origins;
-  if (spec.observe.metrics_open)
-    options.open_page = "/metrics";
   return options;
 }
 

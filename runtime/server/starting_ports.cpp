@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/server/starting_ports.hpp"
 
-#include "runtime/edges/http/pages/pages.hpp"
+#include "runtime/recovery/configured_http.hpp"
 
 namespace quorate {
 
@@ -16,7 +16,8 @@ std::string refusal_while_starting(bool is_loading) {
 
 starting_ports::starting_ports(const booted_node& node, std::span<const std::unique_ptr<client_port>> ports,
                                bool is_loading)
-    : node_(node), ports_(ports), files_(node.files), is_loading_(is_loading), others_(ports.size()),
+    : node_(node), ports_(ports), files_(node.files), http_options_(configured_http(node.spec, node.self)),
+      is_loading_(is_loading), others_(ports.size()),
       opener_(std::make_shared<job_thread>(), opened_after, [this](const std::stop_token&) {
         const std::lock_guard lock{mutex_};
         open_http();
@@ -39,8 +40,7 @@ void starting_ports::resume() {
 void starting_ports::open_http() try {
   if (http_ || has_waiting_room_ || !node_.http_port.is_open())
     return;
-  http_options options;
-  options.pages = http_pages();
+  auto options = http_options_;
   options.connections_max = files_.connections;
   options.turned_away_max = files_.turned_away;
   if (node_.client_tls)

@@ -39,6 +39,7 @@ private:
   const std::span<const std::unique_ptr<client_port>> ports_;
   /// A copy, because the start changes it. Clients must leave descriptors for the stores.
   const file_budget files_;
+  const http_options http_options_;  ///< made at once, because the start changes the node's spec
   std::atomic<bool> is_loading_;
   std::mutex mutex_;
   bool has_waiting_room_ = false;

@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The options of a node's HTTP port that follow from its configuration.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "runtime/edges/http/http_options.hpp"
+#include "runtime/spec/cluster_spec.hpp"
+
+namespace quorate {
+
+/// Returns the options that hold whether the node starts, waits to join or runs. The caller adds TLS and the limits that depend on
+/// file descriptors.
+[[nodiscard]] http_options configured_http(const cluster_spec& spec, const node_spec& self);
+
+}  // namespace quorate
