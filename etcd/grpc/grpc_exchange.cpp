@@ -4,7 +4,10 @@
 #include "actors/ensure.hpp"
 #include "etcd/grpc/grpc_connection.hpp"
 #include "etcd/grpc/grpc_loop.hpp"
+#include "runtime/edges/http/foreign_page.hpp"
 #include "runtime/edges/http/json_text.hpp"
+
+#include <algorithm>
 
 namespace quorate {
 
@@ -55,6 +58,9 @@ void grpc_exchange::add_header(std::string_view name, std::string_view value) {
       keep_field("?", value.substr(mark + 1));
     if (route_.method == nullptr || route_.json)
       keep_field(name, value.substr(0, mark));
+  } else if (name == ":authority") {
+    if (route_.method == nullptr || route_.json)
+      keep_field("host", value);
   } else if (name == "content-length") {
     content_length_ = parse_content_length(value);
   } else if (name == "grpc-timeout") {
@@ -244,8 +250,13 @@ bool grpc_exchange::check_http_request() {
                   415);
   if (route_.json ? verb_ != verb::post : verb_ != verb::get && verb_ != verb::head)
     return refuse(grpc_code::unimplemented, "Method Not Allowed", 405);
-  // A browser presents its user's certificate, and reaches loopback, whichever site causes the request.
-  if (const auto site = field("sec-fetch-site"); route_.json && (site == "cross-site" || site == "same-site"))
+  const auto& allowed = connection_->loop().options().allowed_origins;
+  const auto origin = field("origin");
+  if (route_.json &&
+      is_from_foreign_page({.fetch_site = field("sec-fetch-site"),
+                            .origin = std::ranges::count(allowed, origin) > 0 ? std::string_view{} : origin,
+                            .host = field("host"),
+                            .forwarded_host = field("x-forwarded-host")}))
     return refuse(grpc_code::permission_denied, "cross-site request rejected");
   return true;
 }

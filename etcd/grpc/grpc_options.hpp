@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cstdint>
 #include <string>
+#include <vector>
 
 namespace quorate {
 
@@ -52,6 +53,8 @@ struct grpc_options {
 
   /// The server stands in for one that is starting, so a request without a route gets UNAVAILABLE.
   bool is_stand_in = false;
+  /// The web pages that may POST to the JSON gateway, unless Sec-Fetch-Site marks the request as cross-site.
+  std::vector<std::string> allowed_origins = {};
 };
 
 }  // namespace quorate

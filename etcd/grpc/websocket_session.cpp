@@ -2,6 +2,7 @@
 #include "etcd/grpc/websocket_session.hpp"
 
 #include "etcd/grpc/grpc_connection.hpp"
+#include "runtime/edges/http/foreign_page.hpp"
 #include "runtime/encoding/base64.hpp"
 
 #include <openssl/sha.h>
@@ -166,7 +167,7 @@ bool is_websocket_upgrade(const http_parser& request) {
     return false;
   // A browser lets any page open a WebSocket, with its user's certificate, and read the responses.
   const auto origin = handshake_field(request, "origin");
-  return (origin.empty() || origin.ends_with("://" + handshake_field(request, "host"))) &&
+  return (origin.empty() || is_origin_of(origin, handshake_field(request, "host"))) &&
          handshake_field(request, "sec-websocket-version") == "13" &&
          encoding::from_base64(handshake_field(request, "sec-websocket-key")).value_or("").size() ==
              key_bytes;

@@ -92,6 +92,7 @@ public:
     settings.on_removed = with.hooks.removed;
     grpc_options port;
     port.connections_max = with.connections_max;
+    port.allowed_origins = with.node.spec.allowed_origins;
     port.warn = [this](const std::string& line) { log_->write(severity::warning, "etcd", line); };
     if (with.node.etcd)
       with.node.etcd->configure(settings, port);

@@ -4,6 +4,7 @@
 #include "runtime/access/keyspace_needs.hpp"
 #include "runtime/access/restricted_mode.hpp"
 #include "runtime/edges/http/cross_origin.hpp"
+#include "runtime/edges/http/foreign_page.hpp"
 #include "runtime/edges/http/http_access.hpp"
 #include "runtime/sockets/ip_address.hpp"
 
@@ -85,13 +86,12 @@ bool guarded_routes::admit(request_guard& guard, const http_page& page, const ht
                            std::string_view address) const {
   if (options_.restricted && !is_loopback(address) && !restricted_mode::allows_route(page.path))
     return guard.forbid(restricted_mode::rejection);
+  if (is_from_foreign_page(request.fields) && !request.fields.is_from_allowed_origin &&
+      request.method != "GET" && request.method != "HEAD")
+    return guard.forbid("Cross-site request rejected; not executed. List the page's origin in "
+                        "cluster.allowed-origins, or have the proxy pass on the Host header.");
   if (page.path == options_.open_page)
     return true;
-  // A browser presents its user's certificate and password whichever site causes the request.
-  const auto site = request.fields.fetch_site;
-  if ((site == "cross-site" || site == "same-site") && !request.fields.is_from_allowed_origin &&
-      request.method != "GET" && request.method != "HEAD")
-    return guard.forbid("Cross-site request rejected; not executed.");
   // A request that has waited for a lookup of keyspaces was charged before that.
   if (!guard.admit(right_of(page.right), audit_class_of(page, request.method)) ||
       (!request.keyspace_lookup && !guard.charge(request.body.size())))
