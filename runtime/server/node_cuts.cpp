@@ -239,8 +239,8 @@ std::variant<std::string, failure> node_cuts::first_page(std::uint64_t id, const
   if (rows.ParseFromString(std::string{cuts::page::of(body).rows}))
     for (int i = 0; i < std::min(rows.keys_size(), rows.values_size()); ++i)
       batch.put(rows.keys(i), rows.values(i));
-  memory_store state;
-  if (auto failed = state.write(batch, log_index{0}))
+  const auto state = std::make_shared<memory_store>();
+  if (auto failed = state->write(batch, log_index{0}))
     return std::move(*failed);
   wire::SnapshotHead head;
   head.set_current(true);
@@ -253,12 +253,21 @@ std::variant<std::string, failure> node_cuts::first_page(std::uint64_t id, const
     head.set_keyspace_id(identity_of(settings));
     head.set_auto_shards(settings.auto_shards());
   }
-  if (!(row ? describe_shard_backup(parts_.storage, *row, state.view(), head)
-            : describe_backup(parts_.storage, parts_.machine, state.view(), head)))
+  // This runs on a port's thread, and the head of group 0 needs the journal.
+  const auto describe = [this, row, begun = std::move(head), state] {
+    auto whole = begun;
+    const auto is_complete = row ? describe_shard_backup(parts_.storage, *row, state->view(), whole)
+                                 : describe_backup(parts_.storage, parts_.machine, state->view(), whole);
+    return is_complete ? std::optional{std::move(whole)} : std::nullopt;
+  };
+  const auto described = disk_.read(describe);
+  if (!described)
+    return failure{errc::not_caught_up, "this node's disk does not respond; try another node"};
+  if (!*described)
     return failure{errc::corrupt,
                    "the view of cut " + std::to_string(id) + " has no log position or no epoch"};
   std::string bytes;
-  const auto sum = put_snapshot_head(bytes, head);
+  const auto sum = put_snapshot_head(bytes, **described);
   return page_with_cursor(sum, "", bytes);
 }
 

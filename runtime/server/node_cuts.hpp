@@ -6,6 +6,7 @@
 #include "runtime/auth/authenticator.hpp"
 #include "runtime/gateway/cut_backend.hpp"
 #include "runtime/recovery/node_storage.hpp"
+#include "runtime/server/timed_reader.hpp"
 #include "runtime/shards/cuts.pb.h"
 #include "runtime/shards/shard_view.hpp"
 
@@ -43,6 +44,7 @@ private:
                                                               std::string_view body) const;
 
   parts parts_;
+  mutable timed_reader disk_{std::chrono::seconds{2}};  ///< the last member, because its reads use `parts_`
 };
 
 }  // namespace quorate

@@ -86,12 +86,15 @@ class HungWrites(unittest.TestCase):
         self.assertNotIn(("PUT /access/users/ada", "begun"), lines)
 
     def test_requests_that_read_the_journal_do_not_hang_with_it(self):
-        welcome = "/cluster/welcome?disk=" + self.node.ok("GET", "/cluster").json()["disk"]
+        disk = self.node.ok("GET", "/cluster").json()["disk"]
+        cut = self.node.ok("POST", "/cuts").json()["id"]
+        requests = [("POST", f"/cuts/{cut}/read?timeout_ms=1000"), ("GET", "/cluster/welcome?disk=" + disk),
+                    ("GET", "/snapshot?consistency=local")]
         with self.hanging("journal"):
             self.assertNotEqual(self.node.request("PUT", "/kv/a?timeout_ms=100", "1").status, 200)
             wait_until("a write to hang", self.control.with_suffix(".hit").exists)
-            for path in welcome, "/snapshot?consistency=local":
-                self.node.request("GET", path)
+            for method, path in requests:
+                self.node.request(method, path)
             self.check_probes()
-        for path in welcome, "/snapshot?consistency=local":
-            wait_until(path, lambda path=path: self.node.request("GET", path).status == 200)
+        for request in requests:
+            wait_until(request, lambda request=request: self.node.request(*request).status == 200)
