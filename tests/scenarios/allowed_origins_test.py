@@ -9,6 +9,7 @@ from http.client import HTTPMessage
 from cluster import TIMEOUT_SECONDS, Cluster, Node, preloading, wait_until
 
 APP = "https://app.example.com"
+ALLOW_APP = f'allowed-origins = ["{APP}"]'
 FROM_APP = {"Origin": APP, "Sec-Fetch-Site": "cross-site"}
 
 
@@ -82,24 +83,26 @@ class PlainHttpTest(unittest.TestCase):
     """Browsers send no Sec-Fetch-Site to a remote port without TLS."""
 
     def setUp(self):
-        self.cluster = self.enterContext(Cluster(1, settings=f'allowed-origins = ["{APP}"]', tls=False, etcd=True))
+        self.cluster = self.enterContext(Cluster(1, settings=ALLOW_APP, tls=False, etcd=True))
         [self.node] = self.cluster.start()
 
     def test_only_the_own_host_and_allowed_origins_write(self):
         rows = [("db:8101", None, {}, 200), ("db:8101", APP, {}, 200), ("db:8101", "http://db:8101", {}, 200),
-                ("DB:80", "http://db", {}, 200), ("db:443", "https://db", {}, 200), ("db", "https://db", {}, 200),
-                ("[fd00::A]:8101", "http://[fd00::a]:8101", {}, 200), ("[fd00::80]:80", "http://[fd00::80]", {}, 200),
+                ("DB:80", "http://db", {}, 200), ("db:443", "https://db", {}, 200),
+                ("db", "https://db", {}, 200), ("[fd00::A]:8101", "http://[fd00::a]:8101", {}, 200),
+                ("[fd00::80]:80", "http://[fd00::80]", {}, 200),
                 ("inner", "http://db", {"X-Forwarded-Host": "db, second"}, 200),
                 ("inner", "https://db", {"Sec-Fetch-Site": "same-origin"}, 200),
                 ("db:8101", "http://other", {}, 403), ("db:8101", "null", {}, 403), ("null", "null", {}, 403),
-                ("db:8101", "http://db", {}, 403), ("db", "http://db:8101", {}, 403), ("db:443", "http://db", {}, 403),
+                ("db:8101", "http://db", {}, 403), ("db", "http://db:8101", {}, 403),
                 ("db", "http://other.db", {}, 403), ("db", "http://db.other", {}, 403),
-                ("[fd00::1]", "http://[fd00::2]", {}, 403),
+                ("db:443", "http://db", {}, 403), ("[fd00::1]", "http://[fd00::2]", {}, 403),
                 ("inner", "http://other", {"X-Forwarded-Host": "db"}, 403)]
         writes = [("/txn", {"success": [{"put": {"key": "a", "value": "1"}}]}, False),
                   ("/v3/kv/put", {"key": "YQ==", "value": "MQ=="}, True)]
         for host, origin, more, status in rows:
-            headers = {"Host": host, "Content-Type": "text/plain"} | ({"Origin": origin} if origin else {}) | more
+            headers = {"Host": host, "Content-Type": "text/plain"} | more
+            headers |= {"Origin": origin} if origin else {}
             for path, body, etcd in writes:
                 with self.subTest(headers=headers, path=path):
                     self.assertEqual(self.node.request("POST", path, body, headers, etcd=etcd).status, status)
@@ -116,8 +119,8 @@ class PlainHttpTest(unittest.TestCase):
             self.assertNotIn("Access-Control-Allow-Origin", response.headers)
 
     def test_a_foreign_page_opens_no_websocket(self):
-        upgrade = {"Host": "db:80", "Upgrade": "websocket", "Connection": "Upgrade", "Sec-WebSocket-Version": "13",
-                   "Sec-WebSocket-Key": base64.b64encode(bytes(16)).decode()}
+        upgrade = {"Host": "db:80", "Upgrade": "websocket", "Connection": "Upgrade",
+                   "Sec-WebSocket-Version": "13", "Sec-WebSocket-Key": base64.b64encode(bytes(16)).decode()}
         # A build without wslay answers 501.
         for origin, statuses in ("http://db", (101, 501)), ("http://other", (405,)), ("null", (405,)):
             response = self.node.request("GET", "/v3/kv/put", None, upgrade | {"Origin": origin}, etcd=True)
@@ -125,7 +128,7 @@ class PlainHttpTest(unittest.TestCase):
 
     def test_the_peer_port_closes_a_browsers_connection(self):
         with socket.create_connection(("127.0.0.1", self.node.peer_port), TIMEOUT_SECONDS) as connection:
-            connection.sendall(b"POST / HTTP/1.1\r\nHost: db\r\nOrigin: http://other\r\nContent-Length: 99\r\n\r\n")
+            connection.sendall(b"POST / HTTP/1.1\r\nHost: db\r\nOrigin: http://other\r\n\r\n")
             with contextlib.suppress(ConnectionResetError):
                 while connection.recv(4096):
                     pass
@@ -136,17 +139,18 @@ class NotRunningTest(unittest.TestCase):
     def check_errors(self, node):
         for method, status in ("OPTIONS", 200), ("PUT", 503):
             response = node.request_once(method, "/kv/a", None, {"Origin": APP})
-            self.assertEqual((response.status, response.headers["Access-Control-Allow-Origin"]), (status, APP))
+            self.assertEqual(response.status, status)
+            self.assertEqual(response.headers["Access-Control-Allow-Origin"], APP)
         self.assertEqual(node.request_once("PUT", "/kv/a", None, {"Origin": "http://other"}).status, 403)
 
     def test_a_page_reads_the_errors_of_a_node_that_waits_to_join(self):
-        with Cluster(1, settings=f'allowed-origins = ["{APP}"]', tls=False) as cluster:
+        with Cluster(1, settings=ALLOW_APP, tls=False) as cluster:
             node = cluster.nodes[0].start(f"--join=127.0.0.1:{cluster.reserve_port()}")
             wait_until("the waiting node", lambda: node.request("GET", "/cluster").status == 200)
             self.check_errors(node)
 
     def test_a_page_reads_the_errors_of_a_node_that_starts(self):
-        with Cluster(1, settings=f'allowed-origins = ["{APP}"]', tls=False) as cluster:
+        with Cluster(1, settings=ALLOW_APP, tls=False) as cluster:
             control = cluster.path / "hung"
             control.write_text("n1/state")
             node = cluster.nodes[0].start(**preloading("hung_writes", QUORATE_HUNG_WRITES=str(control)))

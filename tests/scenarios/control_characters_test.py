@@ -16,10 +16,10 @@ class ControlCharactersTest(unittest.TestCase):
         self.assertFalse(set(text) & set(TEXT[1:-1]))
 
     def test_metrics_and_the_audit_log_escape_them(self):
-        with Cluster(1, settings="audit.writes = true") as cluster:
+        with Cluster(1, settings="audit { writes = true }") as cluster:
             [node] = cluster.start(program=PROGRAM, BANK_TIMERS="1")
             node.ok("POST", f"{REMIND}wait_for=Reminded&{PATIENT}", {"account": "a"})
-            node.ok("PUT", f"/actors/reminders/lease?consumer={QUOTED}&worker=a&{PATIENT}")
+            node.ok("PUT", f"/actors/reminders/lease?consumer={QUOTED}&worker=a&types=Reminded&{PATIENT}")
             label = rb'"a\\x1b\\xc2\\x9b\\xe2\\x80\\xaez"'
             wait_until("the consumer's series", lambda: label in node.ok("GET", "/metrics").body)
             self.assert_harmless(node.ok("GET", "/metrics").body.decode())

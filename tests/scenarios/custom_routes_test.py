@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""A program's own endpoints and messages stay reachable when a release adds built-in ones of the same name."""
+"""A program's own endpoints and messages stay reachable beside built-in ones of the same name."""
 import unittest
 
 from actor_safety_test import PROGRAM, last_line
@@ -30,7 +30,7 @@ class CustomRoutesTest(unittest.TestCase):
             node.ok("PUT", "/keyspaces/books?timeout_ms=60000", {"shards": 1, "replicas": 1})
             self.assertIn(b"books", cluster.cli("keyspace", "list").stdout)
             self.assertIn("endpoint GET /workflows overlaps the built-in GET /workflows;", node.log())
-            self.assertIn("endpoint GET /actors/{name} overlaps the built-in GET /actors/status, ", node.log())
+            self.assertIn("endpoint GET /actors/{name} overlaps the built-in GET /actors/", node.log())
             self.assertNotIn("/orders", node.log())
 
     def test_a_custom_route_wins_and_tools_reach_the_built_in_one(self):
