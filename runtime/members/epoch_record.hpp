@@ -25,7 +25,8 @@ namespace quorate {
 ///  6  keyspace identities, and recovery that keeps the shards; docs/upgrading.md has the list
 ///  7  a delete in parts keeps the keys that are written meanwhile
 ///  8  pools, singletons and fences; events that a consumer has set aside; splitting keyspaces
-inline constexpr std::uint32_t level_newest = 8;
+///  9  a split keeps the history, and each new shard erases the other shards' part of it
+inline constexpr std::uint32_t level_newest = 9;
 
 /// The record of the epoch with which a group begins, at `level_implied`. The caller sets the stored level.
 [[nodiscard]] wire::Epoch founding_epoch(const std::vector<member>& members, const std::string& protocol,

@@ -13,6 +13,9 @@ namespace quorate {
 /// The feature level from which a keyspace can get more shards.
 inline constexpr std::uint32_t shard_split_level = 8;
 
+/// From this feature level on, a child keeps its own part of the key-value history, and erases the rest.
+inline constexpr std::uint32_t divided_history_level = 9;
+
 /// The number of a child's first epoch.
 inline constexpr std::uint64_t first_epoch_of_child = 1;
 

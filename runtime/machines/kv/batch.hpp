@@ -44,7 +44,7 @@ public:
   /// Writes what the batch has in common, and erases some of what is forgotten.
   void finish();
 
-  /// Erases a bounded number of foreign keys, or of foreign leases once no such key is left.
+  /// Erases a bounded number of foreign keys, then of foreign leases, and then of foreign changes.
   void prune();
 
   [[nodiscard]] const head& state() const { return head_; }
@@ -167,6 +167,8 @@ private:
   void sweep();
   /// Takes one step from history_measure::stored_rows to `versions`.
   void recount_some();
+  /// Replaces a stored row of changes by one with the same positions and less content.
+  void shrink_changes(std::string key, std::string_view before, std::string after);
 
   /// Moves the long values of some current rows, written below feature level 5, to rows of their own.
   void convert_some();
@@ -178,9 +180,12 @@ private:
   [[nodiscard]] bool prune_keys();
   /// The same for the leases of foreign tags. \pre no foreign key is left
   [[nodiscard]] bool prune_leases();
+  /// The same for the inherited history, whose foreign changes become blank.
+  [[nodiscard]] bool prune_changes();
 
   machine_state& rows_;
   head head_;
+  std::uint64_t history_bytes_before_ = head_.history_bytes;
   principal_view who_ = {};  ///< who has sent the command
   bool is_large_ = false;    ///< the command has the field `large`
   bool changing_ = false;    ///< the command has a revision

@@ -2,6 +2,7 @@
 // Compacts the history, and erases what has been compacted.
 #include "actors/bytes.hpp"
 #include "runtime/machines/kv/batch.hpp"
+#include "runtime/machines/kv/inherited_history.hpp"
 #include "runtime/machines/kv/large_requests.hpp"
 #include "runtime/machines/kv/quota_credit.hpp"
 #include "runtime/machines/kv/values.hpp"
@@ -47,6 +48,8 @@ std::size_t retained_bytes(std::string_view bytes, const head& h, std::uint64_t 
     const auto c = change_in(row, i);
     if (c.at.main > upto)
       return as_stored ? 0 : total;
+    if (c.is_blank())
+      continue;
     const auto before = replaced_by(c);
     const auto* replaced = c.before.empty() || before.deleted ? nullptr : &before;
     total += as_stored ? before.referenced_bytes : counted_bytes(c.key, stored_entry(c.now), replaced);
@@ -75,7 +78,7 @@ struct compacted_rows {
         values.push_back(value_key(before.mod));
         value_bytes += before.referenced_bytes;
       }
-      if (stored_entry(c.now).deleted) {
+      if (!c.is_blank() && stored_entry(c.now).deleted) {
         deleted_keys.push_back(current_key(c.key));
         deleted_at.push_back(c.at);
       }
@@ -133,10 +136,14 @@ batch::refusal batch::execute(const msg::Compact& command, msg::Answer&) {
 batch::refusal batch::execute(const msg::KeepHistory& command) {
   if (auto wrong = check_shape(command))
     return wrong;
-  if (command.revisions() > 0)
+  if (command.revisions() > 0) {
     head_.revisions_max = static_cast<std::uint64_t>(command.revisions());
-  if (command.bytes() > 0)
+    head_.revisions_max_at_split = 0;
+  }
+  if (command.bytes() > 0) {
     head_.bytes_max = static_cast<std::uint64_t>(command.bytes());
+    head_.bytes_max_at_split = 0;
+  }
   return std::nullopt;
 }
 
@@ -144,13 +151,15 @@ void batch::forget_old() {
   const auto step_of = [this](std::uint64_t limit) {
     return has_value_rows() ? limit / compaction_steps : 0;
   };
+  lower_inherited_limits(head_, head_.history_bytes - std::min(head_.history_bytes, history_bytes_before_));
+  const auto most = limits_in_effect(head_);
   auto upto = head_.compacted;
-  if (head_.revision > head_.revisions_max &&
-      head_.revision - head_.revisions_max > head_.compacted + step_of(head_.revisions_max))
-    upto = head_.revision - head_.revisions_max;
+  if (head_.revision > most.revisions &&
+      head_.revision - most.revisions > head_.compacted + step_of(head_.revisions_max))
+    upto = head_.revision - most.revisions;
   // The size of the history is known only when no rows are waiting to be erased.
-  if (head_.sweeping == 0 && head_.history_bytes > head_.bytes_max) {
-    auto excess = head_.history_bytes - head_.bytes_max + step_of(head_.bytes_max);
+  if (head_.sweeping == 0 && head_.history_bytes > most.bytes) {
+    auto excess = head_.history_bytes - most.bytes + step_of(head_.bytes_max);
     std::size_t rows = 0;
     std::size_t read = 0;
     rows_.scan(change_key({head_.swept, 0}), behind(change_prefix), [&](auto, std::string_view bytes) {
@@ -189,6 +198,12 @@ void batch::recount_some() {
     return rows_.erase(std::string{recount_key});
   head_.measure = history_measure::recounting;
   rows_.put(std::string{recount_key}, std::move(next));
+}
+
+void batch::shrink_changes(std::string key, std::string_view before, std::string after) {
+  const auto erased = retained_bytes(before, head_) - retained_bytes(after, head_);
+  rows_.put(std::move(key), std::move(after));
+  reduce_history(rows_, head_, erased);
 }
 
 void batch::sweep() {

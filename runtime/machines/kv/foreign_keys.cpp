@@ -42,22 +42,31 @@ head with_own_totals(head h, const store_view& rows) {
   return h;
 }
 
+std::optional<std::string> blank_foreign_changes(const head& h, std::string_view row,
+                                                 const std::function<void(const change&)>& on_foreign) {
+  const change_row changes{row};
+  change_writer out;
+  for (std::size_t i = 0; i < changes.size(); ++i) {
+    const auto one = changes.at(i);
+    if (!one)
+      return std::nullopt;
+    // Not `is_foreign`: a history from below feature level 9 keeps its foreign changes after pruning.
+    const auto is_own = shard_of(one->key, h.shards) == h.shard;
+    if (!is_own && on_foreign)
+      on_foreign(*one);
+    out.add(is_own ? *one : change{one->at, one->last, {}, {}, {}});
+  }
+  return out.finish();
+}
+
 std::string hide_foreign_changes(std::string_view prefix, std::string_view row, const store_view& rows) {
   const auto head_row = rows.get(std::string{prefix.substr(0, prefix.rfind(change_prefix))}.append(head_key));
   const auto h = head_row ? decode_head(*head_row) : std::nullopt;
   if (!h)
     throw damaged{"the key-value store's first row is damaged"};
-  const change_row changes{row};
-  change_writer out;
-  for (std::size_t i = 0; i < changes.size(); ++i) {
-    const auto one = changes.at(i);
-    // Subscribers report a damaged row themselves.
-    if (!one)
-      return std::string{row};
-    // Not `is_foreign`: the history keeps its foreign changes after pruning.
-    out.add(shard_of(one->key, h->shards) == h->shard ? *one : change{one->at, one->last, {}, {}, {}});
-  }
-  return out.finish();
+  // Subscribers report a damaged row themselves.
+  auto own = blank_foreign_changes(*h, row);
+  return own ? std::move(*own) : std::string{row};
 }
 
 }  // namespace quorate::kvs

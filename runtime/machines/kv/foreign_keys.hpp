@@ -30,7 +30,13 @@ inline constexpr std::string_view pruning_key = "p";
 /// `h` without the foreign keys in its totals. The work is bounded, so many unpruned rows leave the totals too high.
 [[nodiscard]] head with_own_totals(head h, const store_view& rows);
 
-/// Reduces each change of another shard's key to its position. This is the store's event_rows::hide_foreign.
+/// Returns the row of changes with those of other shards' keys reduced to their positions, and passes each of these to
+/// `on_foreign` first. Watchers need the positions to see that nothing is missing. Nothing if the row is damaged.
+[[nodiscard]] std::optional<std::string>
+blank_foreign_changes(const head& h, std::string_view row,
+                      const std::function<void(const change&)>& on_foreign = {});
+
+/// Does that for a subscriber. This is the store's event_rows::hide_foreign.
 [[nodiscard]] std::string hide_foreign_changes(std::string_view prefix, std::string_view row,
                                                const store_view& rows);
 

@@ -10,6 +10,7 @@
 #include "runtime/machines/kv/batch.hpp"
 #include "runtime/machines/kv/foreign_keys.hpp"
 #include "runtime/machines/kv/import.hpp"
+#include "runtime/machines/kv/inherited_history.hpp"
 #include "runtime/machines/kv/large_requests.hpp"
 #include "runtime/machines/kv/needs.hpp"
 #include "runtime/machines/kv/plain_put.hpp"
@@ -183,12 +184,7 @@ void key_value::inherit(machine_state& state, std::uint32_t earlier_shards) cons
   // The head of the old layout has no room for the fields of a split.
   if (h.layout == row_layout::inline_values)
     h.layout = row_layout::converting;
-  // Default limits are divided again. Those that a command has set stay.
-  const auto earlier = history_of_shard(keyspace_history_, earlier_shards);
-  if (h.revisions_max == earlier.revisions)
-    h.revisions_max = history_.revisions;
-  if (h.bytes_max == earlier.bytes)
-    h.bytes_max = history_.bytes;
+  divide_limits(h, history_of_shard(keyspace_history_, earlier_shards), history_, state.level());
   h.shard = shard_;
   h.shards = shards_;
   h.split_revision = h.revision;

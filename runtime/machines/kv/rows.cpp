@@ -170,6 +170,8 @@ std::string encode(const head& h) {
     put_little(out, static_cast<std::uint8_t>(h.measure));
   if (h.shards != 0)
     put_little(out, h.shard, h.shards, h.split_revision, static_cast<std::uint8_t>(h.pruning));
+  if (h.revisions_max_at_split != 0 || h.bytes_max_at_split != 0)
+    put_little(out, h.revisions_max_at_split, h.bytes_max_at_split, h.bytes_since_split);
   return out;
 }
 
@@ -212,9 +214,12 @@ std::optional<head> decode_head(std::string_view bytes) {
     h.shards = in.little<std::uint32_t>();
     h.split_revision = in.little<std::uint64_t>();
     h.pruning = static_cast<pruning_phase>(in.little<std::uint8_t>());
-    if (h.shard >= h.shards || h.pruning > pruning_phase::leases)
+    if (h.shard >= h.shards || h.pruning > pruning_phase::changes)
       return std::nullopt;
   }
+  if (in.ok() && !in.at_end())
+    for (auto* number : {&h.revisions_max_at_split, &h.bytes_max_at_split, &h.bytes_since_split})
+      *number = in.little<std::uint64_t>();
   return in.ok() && in.at_end() && h.measure <= history_measure::versions ? std::optional{h} : std::nullopt;
 }
 

@@ -46,6 +46,9 @@ struct change {
   std::string_view key;
   std::string_view now;     ///< the entry since
   std::string_view before;  ///< the entry until then; empty: there was no such key
+
+  /// Whether it is reduced to its position, because its key belongs to another shard.
+  [[nodiscard]] bool is_blank() const { return key.empty(); }
 };
 
 /// Reads what change_writer has written.
@@ -105,7 +108,7 @@ enum class history_measure : std::uint8_t {
 };
 
 /// Which foreign rows a shard is erasing after a split. See foreign_keys.hpp.
-enum class pruning_phase : std::uint8_t { none, keys, leases };
+enum class pruning_phase : std::uint8_t { none, keys, leases, changes };
 
 /// What is known of the whole store, written with every batch.
 struct head {
@@ -141,6 +144,10 @@ struct head {
   std::uint32_t shards = 0;          ///< 0: the store was never split
   std::uint64_t split_revision = 0;  ///< the last revision that was inherited
   pruning_phase pruning = pruning_phase::none;
+  // The remaining fields are stored from feature level 9 on, while one is not 0. See inherited_history.hpp.
+  std::uint64_t revisions_max_at_split = 0;
+  std::uint64_t bytes_max_at_split = 0;
+  std::uint64_t bytes_since_split = 0;  ///< added to the history
 
   [[nodiscard]] std::uint64_t used_bytes() const { return live_bytes + history_bytes; }
   [[nodiscard]] bool is_over_quota() const { return quota_bytes != 0 && used_bytes() >= quota_bytes; }

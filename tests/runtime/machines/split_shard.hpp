@@ -36,8 +36,8 @@ public:
     const auto earlier = shards;
     shards *= factor;
     shard = shard * factor + child;
-    level = 8;
-    machine = Machine{};
+    level = std::max(level, 8U);
+    machine = make_machine();
     machine.set_shard("test", shard);
     machine.run_in_shard(shards);
     REQUIRE(!machine.check_split(rows));
@@ -76,6 +76,7 @@ private:
   std::uint64_t batches_ = 0;
 
 public:
+  std::function<Machine()> make_machine = [] { return Machine{}; };
   Machine machine;
   machine_view rows{whole_};
   std::uint32_t level = 8;

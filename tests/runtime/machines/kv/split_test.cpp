@@ -6,6 +6,7 @@
 #include "runtime/machines/kv/needs.hpp"
 #include "runtime/machines/kv/values.hpp"
 #include "runtime/machines/kv/watching.hpp"
+#include "runtime/shards/shard_ancestry.hpp"
 #include "tests/runtime/machines/kv/command_generator.hpp"
 #include "tests/runtime/machines/split_shard.hpp"
 
@@ -292,6 +293,8 @@ TEST_CASE("each child of a split key-value store behaves as if it had only ever 
       kv_run run{seed, seed % 4 == 3 ? 4U : 7U};
       run.play(15);
       REQUIRE(!run.store.machine.needs_pruning(run.store.rows));
+      if (seed % 3 != 0 || child % 2 == 0)
+        run.store.level = divided_history_level;
       run.split(factor, child, child == seed % factor && seed < 4 ? 4'200 : 20);
       if (seed % 2 == child % 2)
         run.skip_past();
@@ -341,6 +344,86 @@ TEST_CASE("counts stay exact while a large shard is pruned in bounded steps and 
   const auto h = kvs::head_of(store.rows);
   CHECK(indexed_count(store.rows, h, {}, now) == store.count_rows("c", "d"));
   CHECK(h.revisions_max == history_limits{}.revisions / 4);
+}
+
+TEST_CASE("a child erases the other shards' history, and its subscribers see no difference") {
+  kv_shard store;
+  store.level = divided_history_level;
+  auto keeps_foreign_changes = false;
+  SUBCASE("as stored rows") {}
+  SUBCASE("with a quota, which counts versions") {
+    msg::Command command;
+    command.mutable_keep_history()->set_revisions(100'000);
+    command.mutable_keep_history()->set_quota_bytes(1U << 30);
+    store.execute({command});
+  }
+  SUBCASE("but not below feature level 9") {
+    store.level = divided_history_level - 1;
+    keeps_foreign_changes = true;
+  }
+  std::size_t own_values = 0;
+  for (int i = 0; i < 1'500; ++i) {
+    const auto key = "key" + std::to_string(i % 40);
+    store.execute({put_of(key, std::string(1'000, 'v')), put_of(key + "s", "short")});
+    own_values += shard_of(key, 4) == 1 ? 1 : 0;
+  }
+  store.split(4, 1);
+  const auto streamed = [&] {
+    std::string bytes;
+    for (const auto& row : store.stream(2))
+      bytes += row.bytes.view();
+    return bytes;
+  };
+  const auto stream_before = streamed();
+  const auto bytes_before = kvs::head_of(store.rows).history_bytes;
+  store.prune_all();
+  CHECK((streamed() == stream_before));
+  const auto h = kvs::head_of(store.rows);
+  CHECK((store.count_rows("v", "w") == own_values) != keeps_foreign_changes);
+  CHECK((h.history_bytes < bytes_before / 2) != keeps_foreign_changes);
+  CHECK((h.revisions_max_at_split != 0 || h.bytes_max_at_split != 0) != keeps_foreign_changes);
+}
+
+TEST_CASE("what could be read before a split can be read after it, and the limits fall with new changes") {
+  // The keyspace's limits, of which a shard gets its share.
+  const history_limits limits = [] {
+    history_limits chosen;
+    SUBCASE("of revisions") {
+      chosen.revisions = 2'000;
+    }
+    SUBCASE("of bytes") {
+      chosen.bytes = 8U << 20;
+    }
+    return chosen;
+  }();
+  kv_shard store;
+  store.make_machine = [limits] { return key_value{limits}; };
+  store.machine = store.make_machine();
+  store.machine.run_in_shard(1);
+  store.level = divided_history_level;
+  // All changes go to one child, whose share of the limits they exceed.
+  std::string key = "k";
+  while (shard_of(key, 8) != 0)
+    key += 'k';
+  const auto write = [&](int count) {
+    for (; count > 0; --count)
+      store.execute({put_of(key, std::string(4'000, 'v'))});
+  };
+  write(1'900);
+  REQUIRE(store.window().first == 0);
+  for (int doubling = 0; doubling < 3; ++doubling) {
+    store.split(2, 0);
+    store.prune_all();
+  }
+  write(5);
+  CHECK(store.window().first == 0);
+  write(120);
+  CHECK(store.window().first > 600);
+  CHECK(store.window().first < 1'400);
+  write(200);
+  const auto h = kvs::head_of(store.rows);
+  CHECK(h.revision - h.compacted <= 260);
+  CHECK(h.revision - h.compacted >= 200);
 }
 
 TEST_CASE("the result of a range delete from before a split is not returned again in part") {
