@@ -6,6 +6,7 @@
 #include "runtime/recovery/state_check.hpp"
 #include "runtime/shards/shard_map.hpp"
 #include "runtime/state/store_keys.hpp"
+#include "runtime/storage/linked_files.hpp"
 
 #include <algorithm>
 
@@ -131,12 +132,19 @@ shard_stores::opened disk_shard_stores::adopt(const shards::Shard& row, rocks_st
   state->when_failed(hooks_.failed);
   if (state_restore::awaited_index(*state))
     state->when_replaced(hooks_.restored);
+  std::call_once(links_probed_, [&] { lacks_hard_links_ = !has_hard_links(directory_.path_of(group)); });
   const std::lock_guard lock{mutex_};
   stores_.emplace(group, state);
-  if (row.parent() != 0)
+  if (row.parent() != 0) {
     linked_.insert({group, group_id{row.parent()}});
+    parents_.emplace(row.parent());
+  }
   if (is_parent(row))
     linked_.insert(group);
+  // After a start, a parent may be opened before its children or after them.
+  for (const auto parent : {group, group_id{row.parent()}})
+    if (parents_.contains(parent) && stores_.contains(parent))
+      stores_.at(parent)->keep_files();
   disk_bytes_expire_ = {};
   return std::shared_ptr<store>{state};
 }
@@ -203,6 +211,7 @@ status disk_shard_stores::erase(group_id group, bool set_aside) {
     return failure{errc::in_use,
                    directory_.path_of(group).string() + " cannot be erased while it is being read"};
   closing_.erase(group);
+  parents_.erase(group);
   lock.unlock();
   return set_aside ? directory_.set_aside(group) : directory_.erase(group);
 }
@@ -217,14 +226,28 @@ void disk_shard_stores::measure_when_due() const {
   disk_bytes_ = 0;
   store_bytes_.clear();
   const auto linked = std::exchange(linked_, {});
+  std::map<std::uint64_t, std::uint64_t> of_children;  // sizes by inode
   for (const auto& [group, state] : stores_) {
     const auto bytes = state->disk_bytes();
     const auto shared = linked.contains(group) ? directory_.bytes_shared(group) : 0;
     if (shared > 0)
       linked_.insert(group);
+    if (shared > 0 && !parents_.contains(group))
+      for (const auto& file : linked_files_in(directory_.path_of(group)))
+        of_children[file.inode] = file.bytes;
     disk_bytes_ += bytes - std::min(bytes, shared);
     store_bytes_.emplace_hint(store_bytes_.end(), group, bytes + state->figures().memtable_bytes);
   }
+  shared_bytes_ = 0;
+  for (const auto& [inode, bytes] : of_children)
+    shared_bytes_ += bytes;
+  *resources_.disk_bytes() = disk_bytes_;
+}
+
+std::uint64_t disk_shard_stores::shared_bytes() const {
+  const std::lock_guard lock{mutex_};
+  measure_when_due();
+  return shared_bytes_;
 }
 
 std::uint64_t disk_shard_stores::disk_bytes() const {

@@ -6,6 +6,7 @@
 #include "runtime/shards/shard_stores.hpp"
 #include "runtime/storage/shard_directory.hpp"
 
+#include <atomic>
 #include <map>
 #include <mutex>
 #include <set>
@@ -46,6 +47,11 @@ public:
   [[nodiscard]] std::uint64_t disk_bytes() const;
   /// The size of each open store, with the writes that it has not flushed yet. As old as `disk_bytes`.
   [[nodiscard]] std::map<group_id, std::uint64_t> store_bytes() const;
+  /// The size of the files that children of splits still share. They take as much again once the children have rewritten their
+  /// parts of them. As old as `disk_bytes`.
+  [[nodiscard]] std::uint64_t shared_bytes() const;
+  /// Whether a clone copies its parent's files. False until the first store is open.
+  [[nodiscard]] bool lacks_hard_links() const { return lacks_hard_links_; }
   /// The number of replaced replicas whose files are kept. Lists the directory.
   [[nodiscard]] std::size_t set_aside() const { return directory_.count_set_aside(); }
   [[nodiscard]] const store_resources& resources() const { return resources_; }
@@ -70,12 +76,16 @@ private:
   storage_options options_;
   node_logger& log_;
   hooks hooks_;
+  std::once_flag links_probed_;
+  std::atomic<bool> lacks_hard_links_ = false;
 
   mutable std::mutex admitting_;  ///< from counting the folders to creating one
   mutable std::mutex mutex_;      ///< guards the rest
   mutable std::map<group_id, std::uint64_t> store_bytes_;
   mutable std::set<group_id> linked_;  ///< the stores that may share files with another
+  std::set<group_id> parents_;         ///< the groups that have children on this node
   mutable std::uint64_t disk_bytes_ = 0;
+  mutable std::uint64_t shared_bytes_ = 0;
   mutable std::chrono::steady_clock::time_point disk_bytes_expire_;
   std::map<group_id, std::shared_ptr<rocks_store>> stores_;
   std::map<group_id, std::weak_ptr<const void>> closing_;  ///< see rocks_store::lifetime

@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/storage/rocks_environment.hpp"
 
+#include "runtime/storage/linked_files.hpp"
+
 #include <rocksdb/file_system.h>
 
+#include <algorithm>
 #include <filesystem>
 
 namespace quorate {
@@ -26,6 +29,19 @@ public:
         return result;
     }
     return target()->RenameFile(from, to, options, debug);
+  }
+
+  /// A checkpoint copies the files only after NotSupported, which RocksDB returns for just two of the refusals.
+  rocksdb::IOStatus LinkFile(const std::string& from, const std::string& to,
+                             const rocksdb::IOOptions& options, rocksdb::IODebugContext* debug) override {
+    auto result = target()->LinkFile(from, to, options, debug);
+    // RocksDB keeps only the text of errno.
+    const auto is_cause = [&](int error) {
+      return result.ToString().ends_with(std::generic_category().message(error));
+    };
+    if (result.IsIOError() && std::ranges::any_of(link_refusals, is_cause))
+      return rocksdb::IOStatus::NotSupported(result.ToString());
+    return result;
   }
 };
 

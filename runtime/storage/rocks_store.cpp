@@ -9,6 +9,7 @@
 #include "runtime/storage/flush_costs.hpp"
 #include "runtime/storage/generation_size.hpp"
 #include "runtime/storage/hashed_memtable.hpp"
+#include "runtime/storage/linked_files.hpp"
 #include "runtime/storage/row_cache.hpp"
 #include "runtime/storage/space_reclaimer.hpp"
 #include "runtime/storage/table_format.hpp"
@@ -162,7 +163,8 @@ status rocks_store::open_database(database presence, const tuning& sizes) {
   if (sizes.reserve > 0)
     reclaimer_ = std::make_unique<space_reclaimer>(
         *database_, directory_, sizes.reserve, sizes.scale,
-        shared != nullptr ? shared->reclaim_thread() : std::make_shared<job_thread>(), std::move(tune));
+        shared != nullptr ? shared->reclaim_thread() : std::make_shared<job_thread>(), std::move(tune),
+        shared != nullptr ? shared->disk_bytes() : nullptr);
   if (auto failed = transfers_.find_staged_rows(*database_, other(generation_)))
     return failed;
   if (auto failed = transfers_.is_staging() ? std::nullopt : drop_other_generation())
@@ -580,7 +582,17 @@ status rocks_store::take_other(log_index index) {
 
 status rocks_store::keep_copy(const std::string& name) {
   release_for_read();
+  if (const auto needed = disk_bytes() + reserve_ / 2; space().free < needed && !has_hard_links(directory_))
+    return failure{errc::disk_full,
+                   directory_.string() +
+                       " must be copied, since its file system has no hard links, and that needs " +
+                       std::to_string((needed >> 20) + 1) + " MiB free; make room on its disk"};
   return transfers_.keep_copy(*database_, name);
+}
+
+void rocks_store::keep_files() {
+  if (reclaimer_)
+    reclaimer_->keep_files();
 }
 
 std::shared_ptr<file_source> rocks_store::offer_files() {

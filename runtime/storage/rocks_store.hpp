@@ -112,6 +112,8 @@ public:
   [[nodiscard]] status discard_other();
   /// As a database of its own beside the store's directory, which shares its files.
   [[nodiscard]] status keep_copy(const std::string& name) override;
+  /// Ends the compactions that reclaim space, because the store will be erased and others share its files. From any thread.
+  void keep_files();
 
   /// Is told of the first write or flush that fails, on the thread that asked for it. Set before the first
   /// write.

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/storage/shard_directory.hpp"
 
-#include "runtime/storage/file_list.hpp"
-
-#include <sys/stat.h>
+#include "runtime/storage/linked_files.hpp"
 
 #include <cerrno>
 #include <vector>
@@ -82,11 +80,8 @@ status shard_directory::finish_clone(group_id parent, group_id child) const {
 
 std::uint64_t shard_directory::bytes_shared(group_id group) const {
   std::uint64_t shared = 0;
-  for (const auto& path : entries_named(path_of(group), is_data_file))
-    if (struct stat file{}; ::stat(path.c_str(), &file) == 0 && file.st_nlink > 1) {
-      const auto bytes = static_cast<std::uint64_t>(file.st_size);
-      shared += bytes - bytes / file.st_nlink;
-    }
+  for (const auto& file : linked_files_in(path_of(group)))
+    shared += file.bytes - file.bytes / file.links;
   return shared;
 }
 

@@ -2,6 +2,8 @@
 #include "runtime/storage/space_reclaimer.hpp"
 
 #include "runtime/storage/level_migration.hpp"
+#include "runtime/storage/linked_files.hpp"
+#include "runtime/storage/rewrite_room.hpp"
 
 #include <algorithm>
 #include <future>
@@ -34,9 +36,10 @@ constexpr std::size_t key_suffix_bytes = 8;
 space_reclaimer::space_reclaimer(const rocks_database& database, std::filesystem::path directory,
                                  std::uint64_t reserve, std::uint64_t scale,
                                  std::shared_ptr<job_thread> thread,
-                                 std::function<void(std::uint64_t)> measured)
+                                 std::function<void(std::uint64_t)> measured,
+                                 std::shared_ptr<const std::atomic<std::uint64_t>> all_bytes)
     : database_(database), directory_(std::move(directory)), reserve_(reserve), scale_(scale),
-      measured_(std::move(measured)), thread_(std::move(thread)),
+      measured_(std::move(measured)), all_bytes_(std::move(all_bytes)), thread_(std::move(thread)),
       job_(thread_, reclaim_tick, [this](const std::stop_token& stop) { return run_round(stop); }) {}
 
 void space_reclaimer::wrote(const rocksdb::WriteBatch& changes) {
@@ -91,7 +94,8 @@ duration space_reclaimer::run_round(const std::stop_token& stop) {
   lock.lock();
   requests_served_ = request;
   wakeup_.notify_all();
-  const auto idle = !was_written && !is_asked_ && !census_ && ranges_.empty() && clock::now() < next_reshape_;
+  const auto idle = keeps_files_ || (!was_written && !is_asked_ && !census_ && ranges_.empty() &&
+                                     clock::now() < next_reshape_);
   const auto ticks = idle ? std::min(thread_->jobs(), idle_ticks_max) : 1;
   resting_ = ticks > 1;
   return reclaim_tick * static_cast<duration::rep>(ticks);
@@ -104,14 +108,17 @@ void space_reclaimer::look(const std::stop_token& stop, bool writer_waits) {
   is_short_ = is_full;
   if (measured_)
     measured_(free);
+  if (keeps_files_)
+    return;
   if (is_full)
     eager_until_ = clock::now() + eager_after_full;
   if (const auto began = clock::now(); is_full || writer_waits || began >= next_range_compaction_) {
     compact_erased_ranges(stop);
     next_range_compaction_ = clock::now() + 4 * (clock::now() - began);
   }
+  // Without room to rewrite shared files, the census goes on, and may find that little of them is alive.
   if (const auto began = clock::now();
-      writer_waits || (is_full && changed_ && began >= next_full_compaction_)) {
+      (writer_waits || (is_full && changed_ && began >= next_full_compaction_)) && floor_for_shared_files()) {
     changed_ = false;
     // The rows that it has counted may be gone.
     if (std::exchange(census_, std::nullopt))
@@ -213,7 +220,8 @@ bool space_reclaimer::empty_level(const rocksdb::ColumnFamilyMetaData& files) {
   const auto family = db.GetOptions(database_.family(0));
   const auto move = plan_level_move(files, family.max_bytes_for_level_base);
   // This kind of compaction cannot be cancelled, so it must fit with room to spare.
-  if (!move || free_bytes() < 2 * move->input_bytes + std::min(reserve_, scale_))
+  const auto floor = move ? floor_for_shared_files() : std::nullopt;
+  if (!move || !floor || free_bytes() < 2 * move->input_bytes + std::max(std::min(reserve_, scale_), *floor))
     return false;
   rocksdb::CompactionOptions options;
   options.compression = rocksdb::kDisableCompressionOption;  // as the level has it
@@ -247,7 +255,7 @@ bool space_reclaimer::finds_garbage() {
   if (!census_) {
     if (disk_bytes < scale_ / 64 || clock::now() < next_census_ || !has_erasures_.exchange(false))
       return false;
-    census_ = census{};
+    census_ = census{written_bytes_};
   }
   ++census_->slices;
   // A failed read can only make the count too low, and the compaction then reports it.
@@ -264,6 +272,7 @@ bool space_reclaimer::finds_garbage() {
   }
   const auto live = static_cast<double>(census_->live_bytes);
   next_census_ = clock::now() + futile_pause_min + 4 * census_->slices * reclaim_tick;
+  const auto written_before = census_->written_before;
   census_.reset();
   std::map<std::string, std::string> totals;
   if (!database_.db().GetMapProperty(database_.family(0), names::kAggregatedTableProperties, &totals))
@@ -272,6 +281,8 @@ bool space_reclaimer::finds_garbage() {
                       std::strtod(totals["raw_value_size"].c_str(), nullptr) +
                       static_cast<double>(blob_bytes);
   const auto garbage_share = stored > live ? 1 - live / stored : 0;
+  counted_ = {static_cast<std::uint64_t>((1 - garbage_share) * static_cast<double>(disk_bytes)),
+              written_before};
   return garbage_share >= (clock::now() < eager_until_ ? 1.0 / 32 : 0.25) &&
          static_cast<std::uint64_t>(garbage_share * static_cast<double>(disk_bytes)) >= scale_ / 64;
 }
@@ -296,7 +307,10 @@ bool space_reclaimer::compact(const std::stop_token& stop, const key_range* rang
   const auto unflushed = database_.property(names::kCurSizeAllMemTables);
   if (free < unflushed + scale_ / 256)
     return false;
-  const auto free_min = std::min(scale_ / 8, (free - unflushed) / 2);
+  const auto floor = floor_for_shared_files(range == nullptr || rewrite_last_level);
+  if (!floor)
+    return false;
+  const auto free_min = std::max(std::min(scale_ / 8, (free - unflushed) / 2), *floor);
 
   std::atomic<bool> cancelled = false;
   rocksdb::CompactRangeOptions options;
@@ -318,10 +332,29 @@ bool space_reclaimer::compact(const std::stop_token& stop, const key_range* rang
   while (result.wait_for(reclaim_poll) != std::future_status::ready) {
     if (stop.stop_requested())
       db.DisableManualCompaction();
-    else if (free_bytes() < free_min)
+    else if (free_bytes() < free_min || keeps_files_)
       cancelled = true;
   }
   return result.get().ok();
+}
+
+std::optional<std::uint64_t> space_reclaimer::floor_for_shared_files(bool writes_live_rows) const {
+  const auto own = database_.disk_bytes();
+  rewrite_facts facts{free_bytes(), reserve_,
+                      delete_headroom(std::max(own, all_bytes_ ? all_bytes_->load() : 0))};
+  for (const auto& file : linked_files_in(directory_)) {
+    facts.shared += file.bytes;
+    facts.links = std::max(facts.links, file.links);
+  }
+  if (facts.shared == 0)
+    return 0;
+  facts.growth = writes_live_rows ? facts.shared : 0;
+  if (counted_) {
+    const auto live = counted_->first + (written_bytes_ - counted_->second);
+    const auto unshared = own - std::min(own, facts.shared);
+    facts.growth = std::min(facts.growth, live - std::min(live, unshared));
+  }
+  return floor_of_rewrite(facts);
 }
 
 std::uint64_t space_reclaimer::free_bytes() const {

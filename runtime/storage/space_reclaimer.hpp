@@ -22,15 +22,17 @@ namespace quorate {
 /// - Below the disk reserve, every change is compacted.
 /// - Small blob files are merged, and levels that the store does not need are emptied.
 ///
-/// Invariant: these compactions never fill the disk. One that comes close is cancelled and tried again later.
+/// Invariant: these compactions never fill the disk. One that comes close is cancelled and tried again later. Files that
+/// are shared with other stores are rewritten only as `floor_of_rewrite` allows.
 class space_reclaimer {
 public:
   /// `database` outlives the reclaimer. `reserve` is the disk reserve in bytes, and `scale` the one that the database's
   /// files are sized for (see rocks_options.hpp). `thread` may be shared with other reclaimers. `measured` gets the free
-  /// space in each round.
+  /// space in each round. `all_bytes`, if set, is the size of all stores on this disk.
   space_reclaimer(const rocks_database& database, std::filesystem::path directory, std::uint64_t reserve,
                   std::uint64_t scale, std::shared_ptr<job_thread> thread = std::make_shared<job_thread>(),
-                  std::function<void(std::uint64_t free)> measured = {});
+                  std::function<void(std::uint64_t free)> measured = {},
+                  std::shared_ptr<const std::atomic<std::uint64_t>> all_bytes = nullptr);
   space_reclaimer(const space_reclaimer&) = delete;
   space_reclaimer& operator=(const space_reclaimer&) = delete;
 
@@ -43,6 +45,8 @@ public:
   /// Called by the writing thread before a write. Deletes first add to the history, so they can outrun compaction; if the
   /// write would leave too little space to compact it, this waits for a compaction, for a few seconds at most.
   void make_room_for(std::uint64_t bytes);
+  /// Starts no further compaction. From any thread.
+  void keep_files() { keeps_files_ = true; }
   /// Whether free space is so low that `make_room_for` may wait. From any thread.
   [[nodiscard]] bool may_delay_writes() const { return is_short_; }
 
@@ -52,6 +56,7 @@ private:
 
   /// A count of the live rows, which takes many slices of time.
   struct census {
+    std::uint64_t written_before = 0;
     std::int64_t slices = 0;
     std::string next_key = {};
     std::uint64_t live_bytes = 0;
@@ -78,6 +83,9 @@ private:
   /// compaction was completed. `blob_age_cutoff`: see blob_compaction.
   bool compact(const std::stop_token& stop, const key_range* range, bool rewrite_last_level,
                double blob_age_cutoff = 0);
+  /// The free space that a compaction must leave for the sake of shared files: 0 if there are none, and nothing if it must
+  /// not begin. `writes_live_rows`: it is not just of an erased range.
+  [[nodiscard]] std::optional<std::uint64_t> floor_for_shared_files(bool writes_live_rows = true) const;
   [[nodiscard]] std::uint64_t free_bytes() const;
 
   const rocks_database& database_;
@@ -85,6 +93,7 @@ private:
   const std::uint64_t reserve_;
   const std::uint64_t scale_;
   const std::function<void(std::uint64_t)> measured_;
+  const std::shared_ptr<const std::atomic<std::uint64_t>> all_bytes_;
 
   std::atomic<std::uint64_t> written_bytes_ = 0;
   // An earlier process may have left garbage.
@@ -92,6 +101,7 @@ private:
   std::atomic<bool> has_erasures_ = true;  ///< since the last census began
   std::atomic<bool> is_asked_ = false;     ///< by `compact_soon`
   std::atomic<bool> is_short_ = false;
+  std::atomic<bool> keeps_files_ = false;
   std::atomic<bool> resting_ = false;  ///< in a long pause, which a write ends
 
   // Used by the writing thread: values of `written_bytes_`.
@@ -113,6 +123,8 @@ private:
   clock::time_point next_census_;
   clock::time_point eager_until_;  ///< a while after the disk was last full
   std::optional<census> census_;
+  /// What the last census found alive, in bytes on disk, and `written_bytes_` at its start.
+  std::optional<std::pair<std::uint64_t, std::uint64_t>> counted_;
   clock::time_point next_blob_compaction_;
   clock::time_point next_reshape_;
   std::uint64_t merge_upto_ = 0;  ///< the number of the last blob file that is being merged

@@ -6,6 +6,8 @@
 
 #include <rocksdb/db.h>
 
+#include <atomic>
+
 namespace quorate {
 
 /// Budgets that do not grow with the number of stores. RocksDB's flush and compaction threads are shared in any case.
@@ -25,6 +27,8 @@ public:
   [[nodiscard]] const std::shared_ptr<rocksdb::Cache>& cache() const { return cache_; }
   [[nodiscard]] const std::shared_ptr<job_thread>& reclaim_thread() const { return reclaim_thread_; }
   [[nodiscard]] const std::shared_ptr<job_thread>& scrub_thread() const { return scrub_thread_; }
+  /// The size of all stores together, which their owner keeps up to date.
+  [[nodiscard]] const std::shared_ptr<std::atomic<std::uint64_t>>& disk_bytes() const { return disk_bytes_; }
   /// Makes a database draw on the budgets, and shrinks what it allocates while it is idle.
   void apply_to(rocksdb::DBOptions& options, rocksdb::ColumnFamilyOptions& family) const;
 
@@ -37,6 +41,7 @@ private:
   int open_files_;
   std::shared_ptr<job_thread> reclaim_thread_ = std::make_shared<job_thread>();
   std::shared_ptr<job_thread> scrub_thread_ = std::make_shared<job_thread>();
+  std::shared_ptr<std::atomic<std::uint64_t>> disk_bytes_ = std::make_shared<std::atomic<std::uint64_t>>(0);
 };
 
 }  // namespace quorate

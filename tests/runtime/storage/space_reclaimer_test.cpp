@@ -2,6 +2,8 @@
 // The space of erased rows returns to the file system without further writes.
 #include "actors/prng.hpp"
 #include "runtime/storage/blob_files.hpp"
+#include "runtime/storage/linked_files.hpp"
+#include "runtime/storage/rewrite_room.hpp"
 #include "runtime/storage/rocks_store.hpp"
 #include "tests/harness/core/temporary_directory.hpp"
 
@@ -62,6 +64,36 @@ struct filled_store {
 };
 
 }  // namespace
+
+TEST_CASE("shared files are rewritten above the reserve, and within it only if little of them is alive") {
+  const auto floor = [](std::uint64_t free, std::uint64_t growth, std::uint64_t links = 2) {
+    return floor_of_rewrite({free, 400, 100, 1'000, links, growth}).value_or(0);
+  };
+  CHECK(floor(1'100, 500) == 600);
+  CHECK(floor(1'099, 500) == 0);
+  CHECK(floor(650, 100) == 0);
+  CHECK(floor(500, 100) == 200);
+  CHECK(floor(500, 100, 4) == 0);
+  CHECK(floor(599, 251) == 0);
+  CHECK(floor(199, 0) == 0);
+}
+
+TEST_CASE("a store on a full disk leaves its shared files alone until most of their rows are erased") {
+  // The disk is at its reserve, whatever its size.
+  const filled_store s{std::filesystem::space(std::filesystem::temp_directory_path()).available};
+  REQUIRE(!s.store->keep_copy("copy"));
+  const auto shared_bytes = [&] {
+    std::uint64_t bytes = 0;
+    for (const auto& file : linked_files_in(s.directory / "state"))
+      bytes += file.bytes;
+    return bytes;
+  };
+  s.erase_every(2);
+  std::this_thread::sleep_for(1500ms);
+  CHECK(shared_bytes() >= all_bytes);
+  s.erase_every(1);
+  CHECK(s.shrinks_below(all_bytes / 10));
+}
 
 TEST_CASE("an erased range is compacted once no view can read it") {
   const filled_store s;
