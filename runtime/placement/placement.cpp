@@ -101,7 +101,10 @@ private:
   [[nodiscard]] std::size_t weight(std::size_t n, const keyspace* only) const {
     return only != nullptr ? only->held[n].size() : nodes_[n].total;
   }
+  [[nodiscard]] bool keeps_zones(const hop& h) const;
   [[nodiscard]] bool may_move(const hop& h, const keyspace* only) const;
+  /// The same copy, but in place of an overdue member if the shard has one, so that it also repairs the shard.
+  [[nodiscard]] hop as_repair(const hop& h) const;
   template <class Visit>
   void each_replica(std::size_t n, keyspace* only, Visit visit);
   [[nodiscard]] std::vector<hop> free_path(std::size_t donor, keyspace* only,
@@ -321,15 +324,27 @@ void placer::shed(std::size_t n) {
 
 // --- balance -------------------------------------------------------------------------------------
 
+bool placer::keeps_zones(const hop& h) const {
+  const auto from = nodes_[h.from].zone;
+  const auto to = nodes_[h.to].zone;
+  return from == to || in_zone(*h.replica, to) < in_zone(*h.replica, from);
+}
+
 bool placer::may_move(const hop& h, const keyspace* only) const {
   const auto& s = *h.replica;
   if (s.given->fixed || s.given->pinned || !may_take(s, h.to))
     return false;
   if (only == nullptr && s.of->held[h.from].size() <= s.of->held[h.to].size())
     return false;
-  const auto from = nodes_[h.from].zone;
-  const auto to = nodes_[h.to].zone;
-  return from == to || in_zone(s, to) < in_zone(s, from);
+  return keeps_zones(h);
+}
+
+placer::hop placer::as_repair(const hop& h) const {
+  for (const auto n : h.replica->target)
+    if (const hop repair{h.replica, n, h.to};
+        nodes_[n].standing == node_standing::overdue && keeps_zones(repair))
+      return repair;
+  return h;
 }
 
 template <class Visit>
@@ -380,16 +395,17 @@ std::vector<placer::hop> placer::cheapest_move(std::size_t donor, keyspace* only
     if (weight(to, only) + 2 > weight(donor, only))
       break;
     std::vector<hop> best;
-    std::tuple<bool, std::ptrdiff_t, std::uint64_t> lowest;
+    std::tuple<bool, bool, std::ptrdiff_t, std::uint64_t> lowest;
     each_replica(donor, only, [&](shard* s) {
       if (!may_move({s, donor, to}, only))
         return;
       // A shard whose other replicas stay in place keeps more of its majority during the move.
       const auto unsettled =
           std::ranges::count_if(s->target, [&](auto n) { return !has(s->members, n) || !may_give(n); });
-      const std::tuple rank{!has(s->members, to), unsettled, rendezvous(*s, to)};
+      const auto chosen = as_repair({s, donor, to});
+      const std::tuple rank{!has(s->members, to), chosen.from == donor, unsettled, rendezvous(*s, to)};
       if (best.empty() || rank < lowest) {
-        best = {{s, donor, to}};
+        best = {chosen};
         lowest = rank;
       }
     });
@@ -446,7 +462,8 @@ bool placer::even(keyspace* only) {
     for (const auto n : ends)
       std::erase(order, n);
     for (const auto n : ends)
-      order.insert(std::ranges::upper_bound(order, n, is_emptier), n);
+      if (may_give(n))
+        order.insert(std::ranges::upper_bound(order, n, is_emptier), n);
   }
 }
 
@@ -462,8 +479,8 @@ void placer::run() {
   for (std::size_t n = 0; n < nodes_.size(); ++n)
     shed(n);
   for_each_shard(&placer::spread);
-  // Each move lowers the sum of the squared counts by keyspace, or keeps it and lowers that of the totals, so
-  // this ends.
+  // Each move lowers the sum of the squared counts by keyspace, or keeps it and lowers that of the totals, or
+  // takes a replica from an overdue node, so this ends.
   for (auto moved = true; moved;) {
     moved = false;
     for (auto& space : keyspaces_)

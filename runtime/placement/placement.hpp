@@ -18,7 +18,7 @@ enum class node_standing : std::uint8_t {
   open,     ///< takes replicas
   full,     ///< gets nothing new, and moves to it are given up; its replicas may move
   absent,   ///< gets nothing new, and keeps what it has
-  overdue,  ///< like `absent`, but moves to it are given up
+  overdue,  ///< like `absent`, but moves to it are given up, and a move for balance replaces it
   leaving,  ///< its replicas move to other nodes, if there are any
 };
 

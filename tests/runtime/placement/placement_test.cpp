@@ -206,13 +206,27 @@ TEST_CASE("full, absent and unable nodes get nothing new, and an absent node kee
   }
   l.keyspaces[0].unable.insert(l.join());
   CHECK(l.settle() == 0);
-  l.nodes[0].standing = node_standing::overdue;
+  l.nodes[0].standing = node_standing::absent;
   l.nodes[1].standing = node_standing::full;
   l.join();
   l.settle();
   CHECK(l.held_by(1) == 12);
   CHECK(l.held_by(2) == 8);
   CHECK(l.held_by(8) == 8);
+}
+
+TEST_CASE("a node that joins beside a dead one takes its replicas, and not those of the others") {
+  layout l{3, 0};
+  l.create(12, 3);
+  l.create(5, 3);
+  l.settle();
+  l.nodes[0].standing = node_standing::overdue;
+  CHECK(l.settle() == 0);
+  l.join();
+  // It stops once it is within one replica of the others.
+  CHECK(l.settle() == 16);
+  CHECK(l.held_by(1) == 1);
+  CHECK(l.settle() == 0);
 }
 
 TEST_CASE("a node gets only the replicas that it has file descriptors and disk space for") {
