@@ -196,8 +196,8 @@ void membership::on(node_id, const replica_load& msg, out& o) {
 }
 
 void membership::on(node_id, const disk_room& msg, out& o) {
-  reports_.set_room(
-      {msg.free_bytes, msg.replicas_max.value_or(limits::replicas_of_node_max), msg.excess_bytes, msg.cores});
+  reports_.set_room({msg.free_bytes, msg.replicas_max.value_or(limits::replicas_of_node_max),
+                     msg.excess_bytes, msg.cores, msg.lacks_hard_links});
   if (std::exchange(claims_[setup_.self].disk, msg.level) != msg.level)
     tell(o);
 }

@@ -28,6 +28,8 @@ void encode_replica(group_id group, const replica_report& replica, bool with_loa
     out.set_keys(*replica.load.keys);
   out.set_writes_per_second(replica.load.writes_per_second);
   out.set_busy_percent(replica.load.busy_percent);
+  out.set_serves_backup(replica.serves_backup);
+  out.set_lacks_seal(replica.lacks_seal);
 }
 
 void encode_whole_report(node_id node, const node_report& report, wire::NodeReports& all) {
@@ -42,6 +44,7 @@ void encode_whole_report(node_id node, const node_report& report, wire::NodeRepo
   if (report.room.excess_bytes)
     out.set_excess_bytes(*report.room.excess_bytes);
   out.set_cores(report.room.cores);
+  out.set_lacks_hard_links(report.room.lacks_hard_links);
 }
 
 /// Adds at most `left` replicas, and returns how many.
@@ -74,6 +77,7 @@ node_report decode_report(const wire::NodeReport& in) {
   if (in.has_excess_bytes())
     out.room.excess_bytes = in.excess_bytes();
   out.room.cores = in.cores();
+  out.room.lacks_hard_links = in.lacks_hard_links();
   for (const auto& one : in.replicas()) {
     auto& replica = out.replicas[group_id{one.group()}];
     // A state of a later version must neither count as serving nor allow a restore.
@@ -85,6 +89,8 @@ node_report decode_report(const wire::NodeReport& in) {
       replica.members.emplace_back(id);
     replica.load = {one.bytes(), one.has_keys() ? std::optional{one.keys()} : std::nullopt,
                     one.writes_per_second(), one.busy_percent()};
+    replica.serves_backup = one.serves_backup();
+    replica.lacks_seal = one.lacks_seal();
   }
   return out;
 }

@@ -88,6 +88,7 @@ struct disk_room {
   std::optional<std::uint32_t> replicas_max = std::nullopt;
   std::optional<std::uint64_t> excess_bytes = std::nullopt;
   std::uint32_t cores = 0;
+  bool lacks_hard_links = false;
 };
 QUORATE_LOCAL_MESSAGE(disk_room, membership)
 

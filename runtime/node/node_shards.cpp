@@ -21,8 +21,8 @@ void node::run_shard_roles() {
                                                        setup_.clients, setup_.sessions.window, setup_.account,
                                                        setup_.answers, setup_.pools != nullptr}));
   run(std::make_unique<role_host<planner>>(planner_setup_of(setup_)));
-  run(std::make_unique<role_host<reconciler>>(
-      reconciler_setup{setup_.self, setup_.shards.move_bytes, setup_.measured}));
+  run(std::make_unique<role_host<reconciler>>(reconciler_setup{
+      setup_.self, setup_.shards.move_bytes, setup_.measured, setup_.shards.keep_parents_for}));
   if (!setup_.pools)
     return;
   const pool_role_setup pools{setup_.self,   setup_.boot,    setup_.name,

@@ -261,6 +261,9 @@ std::string cluster_page(const page_facts& facts, const status_board::contents& 
     for (const auto& [id, node] : nodes_in(*facts.shards.view->record))
       page["last_known"].push_back({{"name", node->name()}, {"http", node->http()}});
   page["shards"] = local_shards_json(facts.shards);
+  for (const auto& [group, failed] : facts.shards.store_failures)
+    page["shard_failures"].push_back(
+        {{"keyspace", failed.keyspace}, {"shard", failed.shard}, {"why", failed.why}});
   if (!facts.shards.replicas.empty())
     page["safe_to_stop"] = false;
   if (const auto& view = facts.shards.view) {

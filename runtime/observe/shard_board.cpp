@@ -12,11 +12,18 @@ void shard_board::set_view(shared_view view) {
 void shard_board::add(const shards::Shard& row) {
   const std::lock_guard lock{mutex_};
   contents_.replicas.try_emplace(group_id{row.group()}, local_replica{row.keyspace(), row.shard()});
+  contents_.store_failures.erase(group_id{row.group()});
 }
 
 void shard_board::remove(group_id group) {
   const std::lock_guard lock{mutex_};
   contents_.replicas.erase(group);
+  contents_.store_failures.erase(group);
+}
+
+void shard_board::set_store_failure(const shards::Shard& row, std::string why) {
+  const std::lock_guard lock{mutex_};
+  contents_.store_failures[group_id{row.group()}] = {row.keyspace(), row.shard(), std::move(why)};
 }
 
 void shard_board::report(group_id group, const replica_stats& stats) {

@@ -24,16 +24,25 @@ public:
     sync_stats sync = {};
     bool asleep = false;
   };
+  /// A replica whose store cannot be opened or cloned.
+  struct store_failure {
+    std::string keyspace;
+    std::uint32_t shard = 0;
+    std::string why;
+  };
   struct contents {
     shared_view view;  ///< null until the cluster is founded
     std::map<group_id, local_replica> replicas;
     std::map<std::string, routing_stats::counts, std::less<>> totals;  ///< since this node started
+    std::map<group_id, store_failure> store_failures = {};
   };
 
   /// Also forgets the totals of keyspaces that no longer exist.
   void set_view(shared_view view);
   void add(const shards::Shard& row);
   void remove(group_id group);
+  /// Shown until the group is added or removed.
+  void set_store_failure(const shards::Shard& row, std::string why);
   /// These three ignore a group that was not added.
   void report(group_id group, const replica_stats& stats);
   void report(group_id group, const sync_stats& stats);

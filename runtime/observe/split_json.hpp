@@ -9,7 +9,7 @@
 
 namespace quorate {
 
-/// Adds `auto_shards`, `split` and `split_refusal` to a keyspace's description, each only if it applies.
+/// Adds `auto_shards`, `split`, `split_refusal` and `parents_kept_for` to a keyspace's description, each only if it applies.
 inline void add_split_json(const keyspace_status& keyspace, nlohmann::ordered_json& out) {
   if (keyspace.auto_shards)
     out["auto_shards"] = true;
@@ -17,6 +17,8 @@ inline void add_split_json(const keyspace_status& keyspace, nlohmann::ordered_js
     out["split"] = {{"shards", split.shards}, {"why", split.why}, {"blocked", split.blocked}};
   if (!keyspace.split_refusal.empty())
     out["split_refusal"] = keyspace.split_refusal;
+  if (!keyspace.parents_kept_for.empty())
+    out["parents_kept_for"] = keyspace.parents_kept_for;
 }
 
 }  // namespace quorate

@@ -97,6 +97,11 @@ std::uint32_t one_shard_per_node(const wire::Epoch& record) {
   return std::clamp(static_cast<std::uint32_t>(holders), std::uint32_t{1}, limits::shards_max);
 }
 
+/// Programs repeat their request at each start, with the number of shards that the keyspace began with.
+bool precedes_split(std::uint32_t shards, const shards::Keyspace& keyspace) {
+  return keyspace.split_from() != 0 && shards < keyspace.shards() && descends_from(keyspace.shards(), shards);
+}
+
 status check_lasting_settings(const shards::Keyspace& existing, const shards::Keyspace& wanted) {
   const auto lead =
       "the keyspace " + quoted(existing.name()) + " exists with " + counted(existing.shards(), "shard");
@@ -392,9 +397,10 @@ std::variant<shards::Keyspace, failure> settings_for(const shards::Keyspace& ask
     protocols.insert(asked.protocol());
 
   keyspace.set_name(asked.name());
-  if (asked.shards() != 0)
-    keyspace.set_shards(asked.shards());
-  if (asked.auto_shards() || asked.shards() != 0)
+  const auto shards = existing != nullptr && precedes_split(asked.shards(), *existing) ? 0 : asked.shards();
+  if (shards != 0)
+    keyspace.set_shards(shards);
+  if (asked.auto_shards() || shards != 0)
     keyspace.set_auto_shards(asked.auto_shards());
   if (asked.replicas() != 0)
     keyspace.set_replicas(asked.replicas());

@@ -60,8 +60,8 @@ bool reports_sizes(const node_state& node) {
 bool is_size_awaited(const shards::Shard& row, std::span<const node_state> nodes,
                      const reports_by_node& reports) {
   auto has_unmeasured_source = false;
-  for (const auto id : row.stable_members()) {
-    const auto* node = find_node_state(nodes, node_id{id});
+  for (const auto id : newest_epoch_of(row, reports).members) {
+    const auto* node = find_node_state(nodes, id);
     if (node == nullptr || node->unheard || is_stopped(reports, node->id, group_id{row.group()}))
       continue;
     if (reports_sizes(*node))
@@ -123,9 +123,9 @@ std::map<node_id, std::uint64_t> outdated_replicas(const shards::Shard& row, std
                                                    const reports_by_node& reports) {
   std::map<node_id, std::uint64_t> savings;
   std::uint32_t serving = 0;
-  for (const auto id : row.stable_members()) {
-    const auto* node = find_node_state(nodes, node_id{id});
-    const auto* report = find_report(reports, node_id{id}, group_id{row.group()});
+  for (const auto id : newest_epoch_of(row, reports).members) {
+    const auto* node = find_node_state(nodes, id);
+    const auto* report = find_report(reports, id, group_id{row.group()});
     if (report == nullptr || node == nullptr || node->standing > node_standing::full)
       continue;
     if (report->state == replica_state::serving && is_target(row, node->id))
@@ -136,6 +136,19 @@ std::map<node_id, std::uint64_t> outdated_replicas(const shards::Shard& row, std
   if (serving < 2 || 2 * serving <= replicas)
     savings.clear();
   return savings;
+}
+
+std::map<node_id, std::uint64_t> bytes_missed_by_stopped_replicas(const shard_map& map,
+                                                                  const reports_by_node& reports) {
+  std::map<node_id, std::uint64_t> missed;
+  for (const auto& row : map.rows())
+    for (const auto& holder : row->holders())
+      if (const auto* report = find_report(reports, node_id{holder.id()}, group_id{row->group()});
+          report != nullptr && report->state == replica_state::stopped) {
+        const auto bytes = shard_bytes(*row, reports);
+        missed[node_id{holder.id()}] += bytes - std::min(bytes, report->load.bytes);
+      }
+  return missed;
 }
 
 }  // namespace
@@ -174,7 +187,8 @@ std::vector<node_state> node_states(const shard_view& view, const planner_setup&
     const auto since = unheard_for.find(node.id);
     node.standing = standing_of(node, *view.map, setup,
                                 since == unheard_for.end() ? duration{0} : since->second, replacing);
-    if (node.standing == node_standing::open && is_room_awaited(node, view, setup.self))
+    node.is_room_awaited = is_room_awaited(node, view, setup.self);
+    if (node.standing == node_standing::open && node.is_room_awaited)
       node.standing = node_standing::absent;
   }
   return nodes;
@@ -238,6 +252,16 @@ bool is_barred_until_measured(const shards::Shard& row, std::span<const node_sta
          std::ranges::any_of(nodes, is_limited_destination);
 }
 
+bool is_split_space_unknown(const shards::Shard& row, std::span<const node_state> nodes,
+                            const reports_by_node& reports) {
+  const auto is_size_unknown = shard_bytes(row, reports) == 0 && is_size_awaited(row, nodes, reports);
+  return std::ranges::any_of(row.target(), [&](const wire::Member& member) {
+    const auto* node = find_node_state(nodes, node_id{member.id()});
+    return node != nullptr && !node->unheard &&
+           (node->is_room_awaited || (is_size_unknown && node->room().free_bytes));
+  });
+}
+
 std::vector<std::string> features_for(const shards::Keyspace& keyspace, const wire::Epoch& record) {
   if (keyspace.machine() != actor_keyspace_machine)
     return {};
@@ -258,8 +282,8 @@ std::optional<shards::Command::Plan> make_plan(const shard_view& view, std::span
   }
 
   auto placed = placement_of(map, nodes);
-  // A copy can finish before its node has measured the space that it took.
-  std::map<node_id, std::uint64_t> unmeasured;
+  // A copy can finish before its node has measured the space that it took, and so can a clone.
+  auto unmeasured = space_promised_to_splits(map, view.reports);
   for (auto& keyspace : placed)
     for (const auto& row : map.find(keyspace.name)->shards) {
       auto& shard = keyspace.shards[row->shard()];
@@ -275,11 +299,16 @@ std::optional<shards::Command::Plan> make_plan(const shard_view& view, std::span
   for (auto& keyspace : placed)
     await_sizes(keyspace, map.find(keyspace.name)->shards, nodes, view.reports);
   auto candidates = placement_nodes(nodes);
+  auto missed = bytes_missed_by_stopped_replicas(map, view.reports);
   for (auto& node : candidates) {
+    if (node.free_bytes) {
+      // A node that keeps a paused replica also needs room for what that has missed.
+      const auto lacking = missed[node.id] - std::min(missed[node.id], *node.free_bytes);
+      node.excess_bytes += std::min(lacking, UINT64_MAX - node.excess_bytes);
+      *node.free_bytes -= std::min(*node.free_bytes, unmeasured[node.id] + missed[node.id]);
+    }
     if (history.is_erasing(node.id))
       node.excess_bytes = 0;
-    if (node.free_bytes)
-      *node.free_bytes -= std::min(*node.free_bytes, unmeasured[node.id]);
   }
   place_replicas(candidates, placed);
   for (const auto& keyspace : placed) {

@@ -21,6 +21,7 @@ struct node_state {
   node_standing standing = node_standing::absent;
   shared_report report = nullptr;  ///< its last one, if any
   std::size_t parents = 0;         ///< its replicas of shards that were split, which never move
+  bool is_room_awaited = false;    ///< it will report its room, but has not yet
 
   /// Whether it has recorded its zone and its machines. A node does so shortly after it joins or the level
   /// reaches 5.
@@ -49,6 +50,10 @@ using unheard_durations = std::map<node_id, duration>;
 /// Whether a move of the shard may be held back until its size is reported.
 [[nodiscard]] bool is_barred_until_measured(const shards::Shard& row, std::span<const node_state> nodes,
                                             const reports_by_node& reports);
+
+/// Whether a report is still to come that says if the shard's nodes have room to split it.
+[[nodiscard]] bool is_split_space_unknown(const shards::Shard& row, std::span<const node_state> nodes,
+                                          const reports_by_node& reports);
 
 /// The value that shards::Keyspace::features should have. All running nodes have these, or they could not
 /// follow group 0.

@@ -26,7 +26,7 @@ void move_history::observe(const shard_view& view, time_point now) {
         full_.try_emplace(node, full_node{0, std::nullopt, now + sizes_settle_within}).first->second;
     std::size_t replicas = 0;
     for (const auto& row : view.map->held_by(node)) {
-      if (std::ranges::count(row->stable_members(), node.value) > 0)
+      if (std::ranges::count(newest_epoch_of(*row, view.reports).members, node) > 0)
         ++replicas;
       else if (is_target(*row, node))
         failed_[group_id{row->group()}][node].fail(now);

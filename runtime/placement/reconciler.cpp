@@ -6,7 +6,9 @@
 #include "protocols/quorum.hpp"
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/placement/due_reports.hpp"
+#include "runtime/placement/parent_replica.hpp"
 #include "runtime/placement/saved_assignments.hpp"
+#include "runtime/shards/parent_retention.hpp"
 #include "runtime/shards/shard_room.hpp"
 
 #include <algorithm>
@@ -17,6 +19,7 @@ namespace quorate {
 namespace {
 
 constexpr timer_tag report_again{1};
+constexpr timer_tag parents_due{2};
 constexpr duration report_interval = std::chrono::milliseconds{500};
 
 constexpr std::string_view map_floor_key = "v";
@@ -93,8 +96,6 @@ void reconciler::on(node_id, const shard_progress& msg, out& o) {
   if (progress == msg)
     return publish_replicas(o);
   progress = msg;
-  if (has_sealed(progress))
-    launch_replicas(o);
   // From now on a boot starts it whatever has become of its parent, which may have crashed back before the seal.
   if (held->second.saved.from_parent()) {
     held->second.saved.clear_from_parent();
@@ -119,7 +120,9 @@ void reconciler::on(node_id, const disk_measured& msg, out& o) {
   update_replicas(o);
 }
 
-void reconciler::on(timer_tag, out& o) {
+void reconciler::on(timer_tag tag, out& o) {
+  if (tag == parents_due)
+    return update_replicas(o);
   reporting_ = false;
   report(std::nullopt, o);
 }
@@ -141,6 +144,7 @@ void reconciler::follow_map(out& o) {
     auto& [group, held] = *one;
     if (held.row)
       release(group, held, o);
+    held.erased_early = held.erased_early && map.find(group);
     // No map at or above the floor has this group, so its tombstone is not needed.
     if (held.saved.phase() == shards::Assignment::ERASED && map.was_removed(group)) {
       save_floor(o);
@@ -154,7 +158,6 @@ void reconciler::follow_map(out& o) {
   for (auto& [group, held] : holdings_)
     if (held.row && !held.launched)
       release(group, held, o);
-  launch_replicas(o);
   update_replicas(o);
   update_peers(o);
   // While the timer runs it repeats the reports. Each accepted one changes the map, and must not cause another round.
@@ -174,7 +177,8 @@ void reconciler::hold(const shard_row& row, out& o) {
   if (row->lost() && !runs(group) && !(is_new_child && runs(group_id{row->parent()})))
     return;
   auto& held = holdings_[group];
-  if (held.saved.phase() == shards::Assignment::ERASING)
+  held.erased_early = held.saved.phase() != shards::Assignment::RUNNING && is_parent(*row) && row->ended();
+  if (held.saved.phase() == shards::Assignment::ERASING || held.erased_early)
     return;
   if (held.row && held.saved.history() == cluster_.map->history() && held.row->version() >= row->version())
     return;
@@ -201,16 +205,20 @@ void reconciler::release(group_id group, holding& held, out& o) {
   if (!left && !map.was_removed(group) && !is_abandoned(held))
     return;
   // The children of a sealed parent have its data.
-  const auto set_aside =
-      map.was_replaced(group) || (!left && !has_sealed(held.progress) && (foreign || held.row->lost()));
+  const auto may_be_only_copy = !left && !has_sealed(held.progress) &&
+                                (foreign || held.row->lost() || has_replaced_descendant(*held.row, map));
+  erase_replica(group, held, map.was_replaced(group) || may_be_only_copy, row ? row->stable_epoch() : 0, o);
+}
+
+void reconciler::erase_replica(group_id group, holding& held, bool set_aside, std::uint64_t retired_below,
+                               out& o) {
   o.note(severity::info, (set_aside ? "setting aside the replica of " : "erasing the replica of ") +
                              replica_label(*held.row));
   auto tombstone = held.saved;
   tombstone.set_phase(shards::Assignment::ERASING);
   tombstone.set_set_aside(set_aside);
   tombstone.clear_from_parent();
-  if (row)
-    tombstone.set_retired_below(std::max(tombstone.retired_below(), row->stable_epoch()));
+  tombstone.set_retired_below(std::max(tombstone.retired_below(), retired_below));
   held = {std::move(tombstone), nullptr, std::nullopt, std::nullopt};
   save_floor(o);
   save(group, held, o);
@@ -249,17 +257,63 @@ bool reconciler::is_abandoned(const holding& child) const {
   return parent == nullptr || (has_sealed(parent->progress) && !is_sealed_for(parent->progress, *child.row));
 }
 
+bool reconciler::awaits_seal(const holding& child) const {
+  const auto* parent = source_of(child);
+  return parent != nullptr && !is_sealed_for(parent->progress, *child.row) &&
+         !(cluster_.record &&
+           must_copy_child(*child.row, *parent->row, setup_.self, *cluster_.record, health_));
+}
+
 void reconciler::launch_replicas(out& o) {
   for (auto& [group, held] : holdings_) {
-    if (!held.row || held.launched)
-      continue;
-    if (const auto* parent = source_of(held);
-        parent != nullptr && !is_sealed_for(parent->progress, *held.row))
+    if (!held.row || held.launched || awaits_seal(held))
       continue;
     held.launched = true;
     decide_pause(held);
     run_replica(held, o);
   }
+}
+
+bool reconciler::is_superseded(const holding& held) const {
+  if (!held.row || !is_parent(*held.row) || held.row->lost() || !map_is_current() ||
+      held.saved.history() != cluster_.map->history() || (held.launched && !held.progress))
+    return false;
+  const auto executed_epoch = [&](group_id group) {
+    const auto known = holdings_.find(group);
+    return known != holdings_.end() && known->second.progress ? known->second.progress->epoch : epoch_id{};
+  };
+  return cluster_.map->is_succeeded(*held.row) &&
+         !lacks_descendant(*held.row, setup_.self, *cluster_.map, executed_epoch);
+}
+
+void reconciler::erase_superseded_parents(out& o) {
+  auto next = time_point::max();
+  for (auto& [group, held] : holdings_) {
+    if (!is_superseded(held)) {
+      held.superseded_since.reset();
+      continue;
+    }
+    held.superseded_since = held.superseded_since.value_or(o.now());
+    if (setup_.disk.level < disk_level::low || (held.progress && held.progress->serves_backup))
+      continue;
+    // Above the reserve it first answers repeated requests, as in any split.
+    if (const auto due = *held.superseded_since + setup_.keep_parents_for;
+        setup_.disk.level < disk_level::full && o.now() < due) {
+      next = std::min(next, due);
+      continue;
+    }
+    const auto set_aside = !has_sealed(held.progress) && has_replaced_descendant(*held.row, *cluster_.map);
+    // Its last epoch never closes, so this node must not vote in it again.
+    erase_replica(group, held, set_aside, held.row->stable_epoch() + 1, o);
+    held.erased_early = true;
+  }
+  if (next != time_point::max())
+    o.set_timer(parents_due, next - o.now());
+}
+
+bool reconciler::has_room_to_split(const holding& held) const {
+  return has_room_for_split(held.progress->members, group_id{held.row->group()}, health_.nodes,
+                            health_.reports);
 }
 
 bool reconciler::is_ready_to_seal(const holding& held) const {
@@ -268,7 +322,8 @@ bool reconciler::is_ready_to_seal(const holding& held) const {
     return false;
   const auto& progress = *held.progress;
   if (!progress.member || !progress.prepared || progress.ended || progress.plan != held.row->plan() ||
-      progress.state == replica_state::quarantined || progress.state == replica_state::stopped)
+      progress.state == replica_state::quarantined || progress.state == replica_state::stopped ||
+      !has_room_to_split(held))
     return false;
   const auto unreachable = unreachable_holders(*held.row);
   const auto reachable =
@@ -327,7 +382,7 @@ void reconciler::update_pauses(out& o) {
         o.note(severity::info, "resuming the replica of " + replica_label(*held.row));
       run_replica(held, o);
     }
-    if (held.pause.paused())
+    if (held.pause.paused() || held.erased_early)
       paused.insert(paused.end(), group);
   }
   if (paused == paused_)
@@ -376,17 +431,21 @@ std::size_t reconciler::grant_copies() {
 }
 
 void reconciler::update_replicas(out& o) {
+  erase_superseded_parents(o);
+  launch_replicas(o);
   update_pauses(o);
   grant_seals();
   const auto share = setup_.move_bytes / std::max<std::size_t>(grant_copies(), 1);
   for (auto& [group, held] : holdings_) {
     if (!held.progress)
       continue;
-    shard_assignment now{held.row, unreachable_holders(*held.row), held.may_copy ? share : 0,
-                         held.pause.paused(), held.may_seal};
-    if (held.told && held.told->row == now.row && held.told->unreachable == now.unreachable &&
-        held.told->copy_bytes == now.copy_bytes && held.told->paused == now.paused &&
-        held.told->may_seal == now.may_seal)
+    shard_assignment now{held.row,
+                         unreachable_holders(*held.row),
+                         held.may_copy ? share : 0,
+                         held.pause.paused(),
+                         held.may_seal,
+                         !held.progress->pruning || has_room_to_split(held)};
+    if (held.told == now)
       continue;
     held.told = now;
     o.send(aim{group}, setup_.self, std::move(now));
@@ -397,6 +456,9 @@ void reconciler::update_replicas(out& o) {
 void reconciler::publish_replicas(out& o) {
   own_replicas now;
   for (const auto& [group, held] : holdings_) {
+    // The parent's other replicas must not wait for this one.
+    if (held.erased_early)
+      now.replicas[group].state = replica_state::stopped;
     if (!held.row)
       continue;
     auto& report = now.replicas[group];
@@ -407,6 +469,8 @@ void reconciler::publish_replicas(out& o) {
       continue;
     }
     report = {held.progress->state, held.progress->epoch, {}, held.progress->load};
+    report.serves_backup = held.progress->serves_backup;
+    report.lacks_seal = is_parent(*held.row) && !has_sealed(held.progress);
     if (const auto size = setup_.disk.store_bytes.find(group); size != setup_.disk.store_bytes.end())
       report.load.bytes = size->second;
     if (held.pause.paused()) {
@@ -493,8 +557,7 @@ void reconciler::verify() const {
     ENSURE(!held.row || is_holder(*held.row, setup_.self), who() + "an assignment is for other nodes");
     ENSURE(!held.row || held.saved.history() != floor_.history() || held.row->version() <= floor_.version(),
            who() + "an assignment is newer than the saved version of the map");
-    ENSURE(!held.pause.paused() || (held.row && setup_.disk.level >= disk_level::full),
-           who() + "a replica is paused without a cause");
+    ENSURE(!held.pause.paused() || held.row, who() + "an erased replica is paused");
     copies += held.may_copy ? 1 : 0;
   }
   ENSURE(copies <= copies_max, who() + "too many replicas copy at once");

@@ -20,13 +20,15 @@ struct reconciler_setup {
   node_id self;
   std::uint64_t move_bytes = 0;  ///< see shard_settings
   disk_measured disk = {};       ///< at the start
+  duration keep_parents_for{};   ///< see shard_settings
 };
 
 /// Starts a replica for each row that lists this node as a holder, and erases it when the row no longer does. It also
 /// distributes the `shard_view`, decides which replicas may copy and which must pause, and reports finished plans to group 0.
 /// Invariants: it never acts on an older map than one it has acted on, although group 0 can step back in a crash; a group is
 /// not started again while it is being erased; at most `copies_max` replicas copy; a child is cloned only
-/// from a parent that has executed its seal here, and never once it has run here.
+/// from a parent that has executed its seal here, and never once it has run here; a parent that the map still lists is erased only
+/// once this node has the state of all its descendants here.
 /// Durability: an assignment is saved before its group starts or learns of it, and a tombstone before anything is erased. A
 /// boot starts from these rows alone, so shards run while group 0 is down.
 /// Source: docs/reconfiguration.md.
@@ -64,20 +66,31 @@ private:
     replica_pause pause = {};
     bool launched = false;  ///< `start_shard` has been sent; until then a child waits for its parent
     bool may_seal = false;
+    std::optional<time_point> superseded_since = std::nullopt;  ///< a parent whose descendants all run here
+    bool erased_early = false;  ///< the tombstone of a parent that the map still lists
   };
 
   [[nodiscard]] bool map_is_current() const;
   void follow_map(out& o);
   void hold(const shard_row& row, out& o);
   void release(group_id group, holding& held, out& o);
+  void erase_replica(group_id group, holding& held, bool set_aside, std::uint64_t retired_below, out& o);
   void save(group_id group, const holding& held, out& o);
   void save_floor(out& o);
   /// The parent's replica on this node, if this child is still to be cloned from it.
   [[nodiscard]] const holding* source_of(const holding& child) const;
   /// Whether a child of a lost history waits in vain: the map does not know it, and its parent is gone or has other children.
   [[nodiscard]] bool is_abandoned(const holding& child) const;
-  /// Starts the replicas that are not running, except for children whose parent is not sealed here yet.
+  /// Whether the child's parent is not sealed here yet, but may still be.
+  [[nodiscard]] bool awaits_seal(const holding& child) const;
+  /// Starts the replicas that are not running, except for children that await a seal.
   void launch_replicas(out& o);
+  /// Whether this is a succeeded parent that this node does not need for itself.
+  [[nodiscard]] bool is_superseded(const holding& held) const;
+  /// Does so when the disk runs low, although other nodes may want their logs. It takes no write to group 0, which full disks
+  /// may refuse.
+  void erase_superseded_parents(out& o);
+  [[nodiscard]] bool has_room_to_split(const holding& held) const;
   [[nodiscard]] bool is_ready_to_seal(const holding& held) const;
   /// Whether the replica is sealed, and a child of it has yet to start here.
   [[nodiscard]] bool is_being_cloned(const holding& held) const;

@@ -87,10 +87,10 @@ bool is_dispensable(const pause_facts& facts) {
 /// needed replica try to catch up.
 std::set<std::uint64_t> member_sizes(const pause_facts& facts) {
   std::set<std::uint64_t> sizes;
-  for (const auto id : facts.row.stable_members())
-    if (const auto* report = peer_report(facts, node_id{id}); report != nullptr && report->load.bytes > 0 &&
-                                                              report->state != replica_state::stopped &&
-                                                              is_reachable_peer(facts, node_id{id}))
+  for (const auto node : newest_known_epoch(facts).members)
+    if (const auto* report = peer_report(facts, node); report != nullptr && report->load.bytes > 0 &&
+                                                       report->state != replica_state::stopped &&
+                                                       is_reachable_peer(facts, node))
       sizes.insert(report->load.bytes);
   return sizes;
 }
@@ -99,10 +99,14 @@ std::set<std::uint64_t> member_sizes(const pause_facts& facts) {
 
 bool replica_pause::update(const pause_facts& facts) {
   const auto is_full = facts.disk.level >= disk_level::full;
-  const auto needed = is_full && !is_dispensable(facts);
-  if (!needed)
+  if (is_full)
+    reserve_bytes_ = facts.disk.reserve_bytes;
+  const auto needed = (is_full || paused_) && !is_dispensable(facts);
+  if (!needed || !is_full)
     free_min_.reset();
-  const auto was_paused = std::exchange(paused_, is_full && (!needed || lacks_space_to_catch_up(facts)));
+  const auto must_pause =
+      is_full ? !needed || lacks_space_to_catch_up(facts) : paused_ && !needed && would_fill_disk(facts);
+  const auto was_paused = std::exchange(paused_, must_pause);
   if (!paused_)
     bytes_at_pause_.reset();
   else if (const auto sizes = member_sizes(facts); !bytes_at_pause_ && !sizes.empty())
@@ -119,15 +123,25 @@ bool replica_pause::lacks_space_to_catch_up(const pause_facts& facts) {
   const auto behind = facts.progress != nullptr && facts.progress->behind;
   if (!paused_)
     return behind && free < *free_min_;
+  // The missed commands go into the journal and into the store.
+  return 2 * missed_bytes(facts) > usable || (behind && usable < *free_min_ / 16);
+}
+
+bool replica_pause::would_fill_disk(const pause_facts& facts) const {
+  const auto own = facts.peers.reports.find(facts.self);
+  const auto free = own != facts.peers.reports.end() ? own->second->room.free_bytes : std::nullopt;
+  // The room for replicas ends half a reserve above the reserve.
+  return free && missed_bytes(facts) > *free + reserve_bytes_ / 2;
+}
+
+std::uint64_t replica_pause::missed_bytes(const pause_facts& facts) const {
   const auto sizes = member_sizes(facts);
   const auto now = sizes.empty() ? 0 : *sizes.begin();
   // The reports at the time of the pause lacked the last writes that this replica executed.
   const auto own = facts.disk.store_bytes.find(group_id{facts.row.group()});
   const auto had =
       std::max(bytes_at_pause_.value_or(now), own == facts.disk.store_bytes.end() ? 0 : own->second);
-  const auto missed = now - std::min(now, had);
-  // The missed commands go into the journal and into the store.
-  return 2 * missed > usable || (behind && usable < *free_min_ / 16);
+  return now - std::min(now, had);
 }
 
 }  // namespace quorate

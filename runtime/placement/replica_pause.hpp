@@ -23,7 +23,7 @@ struct pause_facts {
 ///
 /// A paused replica hears no peer and its clock stands, which its protocol cannot tell from a partition and a slow
 /// process. So a wrong decision costs availability or disk space, but never safety.
-/// Invariant: no replica is paused while the disk is above the reserve.
+/// Invariant: above the reserve, a replica stays paused only if its shard does not need it and what it has missed does not fit.
 class replica_pause {
 public:
   /// Returns whether `paused` has changed.
@@ -32,8 +32,12 @@ public:
 
 private:
   [[nodiscard]] bool lacks_space_to_catch_up(const pause_facts& facts);
+  /// Whether catching up would take a disk that has room again back to its reserve.
+  [[nodiscard]] bool would_fill_disk(const pause_facts& facts) const;
+  [[nodiscard]] std::uint64_t missed_bytes(const pause_facts& facts) const;
 
   bool paused_ = false;
+  std::uint64_t reserve_bytes_ = 0;              ///< when the disk was last full
   std::optional<std::uint64_t> bytes_at_pause_;  ///< of the largest other replica
   std::optional<std::uint64_t> free_min_;        ///< while it is needed: the free bytes that it must leave
 };

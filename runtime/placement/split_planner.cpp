@@ -2,10 +2,11 @@
 #include "runtime/placement/split_planner.hpp"
 
 #include "runtime/shards/capacity_status.hpp"
+#include "runtime/shards/parent_retention.hpp"
 #include "runtime/shards/shard_room.hpp"
-#include "runtime/shards/split_rule.hpp"
 
 #include <algorithm>
+#include <cmath>
 #include <utility>
 
 namespace quorate {
@@ -19,7 +20,7 @@ bool is_ready_to_double(const keyspace_entry& keyspace, const shard_view& view,
   const auto is_ready = [&](const shard_row& row) {
     // The moves that spread the children of the last doubling are planned only once their sizes are known.
     return is_stable(*row) && row->prepared() && !row->pruning() && !row->lost() && row->upload() == 0 &&
-           !is_taking_over(*row, *view.map) &&
+           !is_taking_over(*row, *view.map) && !is_split_space_unknown(*row, nodes, view.reports) &&
            (row->parent() == 0 || !is_barred_until_measured(*row, nodes, view.reports));
   };
   return keyspace.settings.split_to() > keyspace.settings.shards() &&
@@ -94,8 +95,8 @@ split_planner::outlook split_planner::look(const shard_view& view, std::span<con
                                            duration wall_time) {
   const auto& map = *view.map;
   outlook out;
-  finish_parents(map, settings.keep_parents_for, now, out);
-  const auto before = std::exchange(shortages_, {});
+  finish_parents(view, settings.keep_parents_for, now, out);
+  auto before = std::exchange(shortages_, {});
   for (const auto& [name, keyspace] : map.keyspaces()) {
     if (keyspace.settings.dropping())
       continue;
@@ -103,15 +104,11 @@ split_planner::outlook split_planner::look(const shard_view& view, std::span<con
       out.due = doubling_of(keyspace.settings, wall_time);
     if (!keyspace.settings.auto_shards() || map.is_splitting(keyspace))
       continue;
-    const auto advice = advise_split(split_facts_of(keyspace, view, nodes));
+    const auto advice =
+        follow_shortage(keyspace.settings, split_facts_of(keyspace, view, nodes), before, now);
     if (advice.why.empty())
       continue;
-    // The wait begins again while nodes keep joining, so that one request reaches the final number.
-    auto& need = shortages_[name] = {keyspace.settings.created(), advice.shards, now};
-    if (const auto known = before.find(name);
-        known != before.end() && known->second.created == need.created && known->second.wanted == need.wanted)
-      need.since = known->second.since;
-    const auto at = std::max(need.since + settings.split_after,
+    const auto at = std::max(shortages_.at(name).since + settings.split_after,
                              now + rest_after_split(keyspace.settings, settings.split_interval, wall_time));
     if (at > now)
       out.next = std::min(out.next, at);
@@ -124,7 +121,42 @@ split_planner::outlook split_planner::look(const shard_view& view, std::span<con
   return out;
 }
 
-void split_planner::finish_parents(const shard_map& map, duration keep_for, time_point now, outlook& out) {
+std::vector<std::uint64_t> split_planner::shortage::average_with(std::vector<std::uint64_t> sample,
+                                                                 time_point now) {
+  auto average = sample;
+  for (std::size_t shard = 0; shard < busy.size() && now > since; ++shard) {
+    busy[shard] += (now - sampled_at) / 100 * static_cast<duration::rep>(busy_percent[shard]);
+    // Rounded, since the sum is a little low.
+    average[shard] = static_cast<std::uint64_t>(
+        std::lround(100 * std::chrono::duration<double>{busy[shard]} / (now - since)));
+  }
+  sampled_at = now;
+  busy_percent = std::move(sample);
+  return average;
+}
+
+split_advice split_planner::follow_shortage(const shards::Keyspace& keyspace, const split_facts& facts,
+                                            std::map<std::string, shortage>& before, time_point now) {
+  const auto shards = facts.busy_percent.size();
+  if (auto known = before.extract(keyspace.name());
+      known && known.mapped().created == keyspace.created() && known.mapped().busy.size() == shards) {
+    auto lasting = facts;
+    lasting.busy_percent = known.mapped().average_with(facts.busy_percent, now);
+    // The wait begins again while nodes keep joining, so that one request reaches the final number.
+    if (auto advice = advise_split(std::move(lasting)); advice.shards == known.mapped().wanted) {
+      shortages_.insert(std::move(known));
+      return advice;
+    }
+  }
+  auto advice = advise_split(facts);
+  if (!advice.why.empty())
+    shortages_[keyspace.name()] = {keyspace.created(),           advice.shards, now, now, facts.busy_percent,
+                                   std::vector<duration>(shards)};
+  return advice;
+}
+
+void split_planner::finish_parents(const shard_view& view, duration keep_for, time_point now, outlook& out) {
+  const auto& map = *view.map;
   const auto before = std::exchange(succeeded_since_, {});
   shards::Command command;
   for (const auto& parent : map.parents()) {
@@ -132,10 +164,10 @@ void split_planner::finish_parents(const shard_map& map, duration keep_for, time
       continue;
     const group_id group{parent->group()};
     const auto since = succeeded_since_[group] = before.contains(group) ? before.at(group) : now;
-    if (since + keep_for <= now)
-      command.mutable_finish()->add_parents(group.value);
-    else
+    if (now < since + keep_for)
       out.next = std::min(out.next, since + keep_for);
+    else if (nodes_needing_parent(*parent, view).empty() && !is_read_by_backup(*parent, view))
+      command.mutable_finish()->add_parents(group.value);
   }
   if (command.has_finish())
     out.due = {command,

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "runtime/placement/cluster_state.hpp"
+#include "runtime/shards/split_rule.hpp"
 
 namespace quorate {
 
@@ -32,9 +33,19 @@ private:
     std::uint64_t created = 0;  ///< of the keyspace
     std::uint32_t wanted = 0;
     time_point since{};
+    time_point sampled_at{};
+    // By shard:
+    std::vector<std::uint64_t> busy_percent = {};  ///< at `sampled_at`
+    std::vector<duration> busy = {};               ///< from `since` until then
+
+    /// Takes a sample of each shard's load, and returns its average since the shortage began.
+    [[nodiscard]] std::vector<std::uint64_t> average_with(std::vector<std::uint64_t> sample, time_point now);
   };
 
-  void finish_parents(const shard_map& map, duration keep_for, time_point now, outlook& out);
+  void finish_parents(const shard_view& view, duration keep_for, time_point now, outlook& out);
+  /// Continues the shortage in `before`, or begins or ends one. Returns the advice that it rests on.
+  [[nodiscard]] split_advice follow_shortage(const shards::Keyspace& keyspace, const split_facts& facts,
+                                             std::map<std::string, shortage>& before, time_point now);
 
   std::map<group_id, time_point> succeeded_since_;
   std::map<std::string, shortage> shortages_;  ///< of the keyspaces that need more shards

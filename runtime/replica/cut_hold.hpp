@@ -16,6 +16,7 @@ public:
   void update_views(const replica_view& group, replica_out& o);
   void expire_views(const replica_view& group, replica_out& o);
   void drop_views() { views_.clear(); }
+  [[nodiscard]] bool has_views() const { return !views_.empty(); }
   /// Passes the query to the reader with the view of its cut. Returns false if it is not about one.
   [[nodiscard]] bool read(const query& q, const replica_view& group, replica_out& o);
 

@@ -163,8 +163,13 @@ void replica::on(timer_tag tag, out& o) {
       keep_awake(shard_sleep::work::local, o);
     return;
   }
-  if (tag == replica_timers::expire_cuts)
-    return cuts_.expire_views(group(), o);
+  if (tag == replica_timers::expire_cuts) {
+    cuts_.expire_views(group(), o);
+    // A sealed shard may be asleep, and is kept for as long as it reports a view.
+    if (is_sealed(newest()) && !cuts_.has_views())
+      serve_shard(o);
+    return;
+  }
   if (tag == replica_timers::run_effects)
     return serve_effects(o);
   if (tag == replica_timers::watch_timers)

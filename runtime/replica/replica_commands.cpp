@@ -2,6 +2,7 @@
 // How a replica accepts commands, proposes them and withdraws them.
 #include "runtime/effects/effects_driver.hpp"
 #include "runtime/replica/replica.hpp"
+#include "runtime/shards/pruning_machine.hpp"
 
 #include <utility>
 
@@ -88,6 +89,9 @@ void replica::on(node_id from, const node_command& msg, out& o) {
   c.kind = command_kind::node;
   c.id = {no_session, msg.number};
   c.body = msg.body;
+  // Pruning frees nothing while the files are shared. The timekeeper repeats the step.
+  if (shard_ && !shard_->assigned().may_prune && is_pruning_step(c.body.view()))
+    return;
   propose fresh;
   fresh.commands.push_back(std::move(c));
   propose_now(std::move(fresh), o);

@@ -62,7 +62,7 @@ void replica::serve_shard(out& o) {
   lag_.check_start(next(), peers_);
   if (shard_->assigned().may_seal && !state_.running())
     shard_->serve_store(group(), o.now());
-  if (auto news = shard_->take_progress(group(), lag_))
+  if (auto news = shard_->take_progress(group(), lag_, cuts_.has_views()))
     o.send_now(setup_.self, std::move(*news));  // of executed batches, which a majority has on disk
   if (intake_.size() > 0 || !reads_.empty() || shard_->needs_peers(group(), watchers_.feed_waits()))
     keep_awake(shard_sleep::work::shared, o);

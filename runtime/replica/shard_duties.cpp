@@ -89,7 +89,8 @@ std::optional<shard_progress> shard_duties::changed(const shard_progress& now) {
   return now;
 }
 
-std::optional<shard_progress> shard_duties::take_progress(const replica_view& group, const lag_meter& lag) {
+std::optional<shard_progress> shard_duties::take_progress(const replica_view& group, const lag_meter& lag,
+                                                          bool has_cut_views) {
   const auto& record = group.state.record();
   const auto member = group.is_member();
   track_copy(member, group.next(), group.peers);
@@ -113,6 +114,7 @@ std::optional<shard_progress> shard_duties::take_progress(const replica_view& gr
   now.prepared = record.split().prepared();
   now.split_refusal = record.split().refusal();
   now.pruning = pruning_;
+  now.serves_backup = has_cut_views && is_sealed(record);
   // A damaged state or a placeholder must not be cloned, and an end without children would mean a drop.
   if (!group.quarantine.active())
     now.first_child = group_id{record.split().first_child()};

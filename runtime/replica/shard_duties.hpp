@@ -55,7 +55,8 @@ public:
   /// Returns `now` if it differs from the progress that was last returned.
   [[nodiscard]] std::optional<shard_progress> changed(const shard_progress& now);
   /// Returns the replica's progress if the reconciler has to be told of it.
-  [[nodiscard]] std::optional<shard_progress> take_progress(const replica_view& group, const lag_meter& lag);
+  [[nodiscard]] std::optional<shard_progress> take_progress(const replica_view& group, const lag_meter& lag,
+                                                            bool has_cut_views = false);
   /// Whether the group's condition keeps all replicas awake. `is_watched`: the feed waits for a new state.
   [[nodiscard]] bool needs_peers(const replica_view& group, bool is_watched) const;
   /// The step of a move or a split that this replica has to propose now, if any.

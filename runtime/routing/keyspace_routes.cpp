@@ -32,6 +32,7 @@ shard_route route_of(const shards::Shard& row) {
     if (is_holder(row, node_id{id}) && std::ranges::find(route.nodes, node_id{id}) == route.nodes.end())
       route.nodes.emplace_back(id);
   };
+  // These only come first. The map may have missed a later epoch, whose members are among the holders below.
   std::vector<std::uint32_t> members{row.stable_members().begin(), row.stable_members().end()};
   if (members.empty())
     for (const auto& m : row.first().members())

@@ -50,10 +50,15 @@ void capacity_meter::on(const disk_sample& sample) {
   if (now >= sizes_due_) {
     sizes_due_ = now + std::chrono::seconds{1};
     sizes = parts_.store_bytes();
+    shared_bytes_ = parts_.shared_bytes ? parts_.shared_bytes() : 0;
   }
   const std::lock_guard lock{mutex_};
   if (sizes || sample.level != room_.level) {
     room_ = room_for_shards(sample, parts_.log_bytes);
+    // The children of splits will write that much, so it is not free for anything else.
+    if (auto& free = room_.free_bytes)
+      free = coarse_bytes(*free - std::min(*free, shared_bytes_));
+    room_.lacks_hard_links = parts_.lacks_hard_links && parts_.lacks_hard_links();
     room_.replicas_max = parts_.replicas_max;
     room_.cores = parts_.cores;
     room_told_ = false;

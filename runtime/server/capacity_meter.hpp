@@ -21,6 +21,9 @@ public:
     std::uint32_t replicas_max = 0;
     std::function<std::map<group_id, std::uint64_t>()> store_bytes;
     std::uint32_t cores = 0;
+    /// See disk_shard_stores. Either may be null.
+    std::function<std::uint64_t()> shared_bytes = {};
+    std::function<bool()> lacks_hard_links = {};
   };
   /// Each returns false while its role does not run yet.
   struct listeners {
@@ -42,6 +45,7 @@ public:
 private:
   const parts parts_;
   std::chrono::steady_clock::time_point sizes_due_;
+  std::uint64_t shared_bytes_ = 0;
 
   mutable std::mutex mutex_;  ///< guards the rest
   listeners listeners_;

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/server/node_removal.hpp"
 
+#include "actors/wording.hpp"
+#include "runtime/shards/parent_retention.hpp"
 #include "runtime/shards/pool_members.hpp"
 
 #include <algorithm>
@@ -29,12 +31,23 @@ std::optional<std::size_t> replicas_on(std::string_view name, const shard_view& 
 /// Says what the removal of a node with `left` replicas waits for.
 std::string remaining_replicas_text(const std::string& name, std::size_t left, const shard_view& view) {
   std::size_t parents = 0;
+  std::set<node_id> absent;
   for (const auto& [id, node] : nodes_in(*view.record))
     for (const auto& row : view.map->parents())
-      parents += node->name() == name && is_holder(*row, id) ? 1U : 0U;
+      if (node->name() == name && is_holder(*row, id)) {
+        ++parents;
+        for (const auto other : absent_nodes_needing_parent(*row, view))
+          absent.insert(other);
+      }
+  std::vector<std::string> awaited;
+  for (const auto& [id, node] : nodes_in(*view.record))
+    if (absent.contains(id) && node->name() != name)
+      awaited.push_back(node->name());
   const auto lead =
       name + " still holds " + std::to_string(left) + (left == 1 ? " shard replica" : " shard replicas");
-  const std::string old_shards = " old shards of a split, which are erased 70 s after it";
+  const auto old_shards = " old shards of a split, which " +
+                          (awaited.empty() ? "are erased 70 s after it"
+                                           : "are kept until you start or remove " + listed(awaited));
   if (parents != 0 && parents >= left)
     return lead + " of the" + old_shards + "; it is removed then";
   return lead + ", and is removed once all have moved; GET /keyspaces shows the moves" +

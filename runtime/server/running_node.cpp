@@ -457,7 +457,9 @@ void running_node::assembly::watch_disks() {
   w.state_bytes = [&storage] { return storage.state->disk_bytes() + storage.shards->disk_bytes(); };
   capacity_ = std::make_unique<capacity_meter>(
       capacity_meter::parts{boot_.spec.limits.log_bytes, boot_.files.replicas_max(),
-                            [&storage] { return storage.shards->store_bytes(); }, own_limits().cpus});
+                            [&storage] { return storage.shards->store_bytes(); }, own_limits().cpus,
+                            [&storage] { return storage.shards->shared_bytes(); },
+                            [&storage] { return storage.shards->lacks_hard_links(); }});
   w.sampled = std::bind_front(&capacity_meter::on, capacity_.get());
   w.log = [this](severity level, const std::string& line) { log_.write(level, "disk", line); };
   disks_ = std::make_unique<disk_watch>(std::move(w));

@@ -2,6 +2,8 @@
 #include "runtime/shards/capacity_status.hpp"
 
 #include "actors/wording.hpp"
+#include "runtime/shards/parent_retention.hpp"
+#include "runtime/shards/shard_health.hpp"
 #include "runtime/shards/shard_room.hpp"
 #include "runtime/shards/wait_text.hpp"
 
@@ -71,6 +73,10 @@ std::string capacity_status::why_shard_waits(const shards::Shard& row) const {
       causes.push_back(member.name() + " has a full disk");
     else if (const auto why = why_over_limit(node); !why.empty())
       causes.push_back(member.name() + " " + why);
+    else if (const auto free = room_of(node).free_bytes;
+             free && *free + find_report(view_.reports, node, group_id{row.group()})->load.bytes <
+                         shard_bytes(row, view_.reports))
+      causes.push_back(member.name() + " has too little disk space to catch up");
   }
   const auto stopped = !causes.empty();
   for (const auto& [id, node] : nodes_) {
@@ -86,37 +92,65 @@ std::string capacity_status::why_shard_waits(const shards::Shard& row) const {
   return (stopped ? waiting_for("room there or on another node: ") : "") + listed(causes);
 }
 
-std::string capacity_status::why_cannot_double(const keyspace_entry& keyspace, bool with_parents) const {
-  struct growth {
-    std::size_t replicas = 0;
-    std::uint64_t bytes = 0;
-  };
+std::map<node_id, capacity_status::growth>
+capacity_status::growth_by_doubling(const keyspace_entry& keyspace) const {
   std::map<node_id, growth> growths;
-  for (const auto& row : keyspace.shards)
-    for (const auto& node : row->target()) {
-      auto& more = growths[node_id{node.id()}];
-      more.replicas += 2;
-      more.bytes += shard_bytes(*row, view_.reports);
-    }
-  for (const auto& [node, more] : growths) {
-    if (!nodes_.contains(node))
+  for (const auto& [node, bytes] : space_promised_to_splits(*view_.map, view_.reports))
+    growths[node].promised_bytes = bytes;
+  for (const auto& row : view_.map->rows()) {
+    const auto is_doubled = row->keyspace() == keyspace.settings.name();
+    if (!is_doubled && is_stable(*row))
       continue;
-    const auto& name = nodes_.at(node)->name();
-    // The last report of a node that is down must not hold up the others.
-    const auto is_down = view_.map->is_unheard(node);
-    const auto room = is_down ? node_room{} : room_of(node);
-    const std::size_t limit = room.replicas_max.value_or(limits::replicas_of_node_max);
-    const auto replicas = replicas_on(node) + (with_parents ? parents_on(node) : 0) + more.replicas;
-    if (replicas > limit)
-      return name + " would have " + std::to_string(replicas) + " replicas, but holds at most " +
-             std::to_string(limit) + (limit < limits::replicas_of_node_max ? " (ulimit -n)" : "");
-    if (!is_down && is_full(node))
-      return name + " has a full disk";
-    if (const auto free_bytes = room.free_bytes.value_or(UINT64_MAX); free_bytes < more.bytes)
-      return name + " needs disk space for " + std::to_string((more.bytes >> 20) + 1) +
-             " MiB of replicas, but has " + std::to_string(free_bytes >> 20) +
-             " MiB beyond what its disk reserve keeps free";
+    const auto members = newest_epoch_of(*row, view_.reports).members;
+    for (const auto& member : row->target()) {
+      const node_id node{member.id()};
+      auto& more = growths[node];
+      if (std::ranges::count(members, node) == 0)
+        more.promised_bytes += shard_bytes(*row, view_.reports);
+      if (is_doubled) {
+        more.replicas += 2;
+        more.bytes += space_for_children(*row, node, view_.reports);
+      }
+    }
   }
+  for (const auto& parent : view_.map->parents())
+    if (!absent_nodes_needing_parent(*parent, view_).empty())
+      for (const auto& member : parent->target())
+        ++growths[node_id{member.id()}].kept_parents;
+  std::erase_if(growths,
+                [&](const auto& one) { return one.second.replicas == 0 || !nodes_.contains(one.first); });
+  return growths;
+}
+
+std::string capacity_status::why_cannot_grow(node_id node, const growth& more, bool with_parents) const {
+  // The last report of a node that is down must not hold up the others.
+  const auto is_down = view_.map->is_unheard(node);
+  const auto room = is_down ? node_room{} : room_of(node);
+  const std::size_t limit = room.replicas_max.value_or(limits::replicas_of_node_max);
+  const auto replicas =
+      replicas_on(node) + (with_parents ? parents_on(node) : more.kept_parents) + more.replicas;
+  if (replicas > limit)
+    return "would have " + std::to_string(replicas) + " replicas, but holds at most " +
+           std::to_string(limit) + (limit < limits::replicas_of_node_max ? " (ulimit -n)" : "");
+  if (!is_down && is_full(node))
+    return "has a full disk";
+  // How much space the end of an earlier split frees shows only then.
+  if (!room.free_bytes || (!with_parents && parents_on(node) > more.kept_parents))
+    return {};
+  const auto free_bytes = *room.free_bytes - std::min(*room.free_bytes, more.promised_bytes);
+  if (free_bytes >= more.bytes)
+    return {};
+  return "needs disk space for " + std::to_string((more.bytes >> 20) + 1) + " MiB of replicas" +
+         (room.lacks_hard_links ? " (its file system has no hard links)" : "") + ", but has " +
+         std::to_string(free_bytes >> 20) +
+         " MiB beyond its disk reserve and what splits and moves will still take";
+}
+
+std::string capacity_status::why_cannot_double(const keyspace_entry& keyspace, bool with_parents) const {
+  for (const auto& [node, more] : growth_by_doubling(keyspace))
+    if (const auto why = why_cannot_grow(node, more, with_parents); !why.empty())
+      return nodes_.at(node)->name() + " " + why +
+             (more.kept_parents > 0 ? "; it keeps the old shards of a split for a node that is down" : "");
   return {};
 }
 

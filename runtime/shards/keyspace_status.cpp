@@ -5,6 +5,7 @@
 #include "runtime/shards/capacity_status.hpp"
 #include "runtime/shards/map_claims.hpp"
 #include "runtime/shards/map_split.hpp"
+#include "runtime/shards/parent_retention.hpp"
 #include "runtime/shards/shard_ancestry.hpp"
 #include "runtime/shards/shard_room.hpp"
 #include "runtime/shards/wait_text.hpp"
@@ -32,8 +33,9 @@ void excuse_new_replicas(shard_health& health, const shards::Shard& row, const s
 class row_examiner {
 public:
   row_examiner(const shards::Shard& row, std::uint32_t replicas, const shard_map& map,
-               const cluster_nodes& nodes)
-      : row_(row), replicas_(replicas), map_(map), nodes_(nodes) {}
+               const cluster_nodes& nodes, const reports_by_node& reports = {})
+      : row_(row), replicas_(replicas), map_(map), nodes_(nodes),
+        members_(newest_epoch_of(row, reports).members) {}
 
   [[nodiscard]] shard_placement status() const {
     shard_placement out;
@@ -82,9 +84,7 @@ public:
   }
 
 private:
-  [[nodiscard]] bool is_member(node_id id) const {
-    return std::ranges::find(row_.stable_members(), id.value) != row_.stable_members().end();
-  }
+  [[nodiscard]] bool is_member(node_id id) const { return std::ranges::count(members_, id) > 0; }
   [[nodiscard]] bool is_silent(node_id id) const { return !nodes_.contains(id) || map_.is_unheard(id); }
   [[nodiscard]] bool is_leaving(node_id id) const {
     const auto node = nodes_.find(id);
@@ -117,6 +117,7 @@ private:
   std::uint32_t replicas_;
   const shard_map& map_;
   const cluster_nodes& nodes_;
+  std::vector<node_id> members_;
 };
 
 /// "the replica on n2 is quarantined", for each replica that `matches`.
@@ -169,9 +170,15 @@ void apply_health(shard_placement& out, const shards::Shard& row, shard_health h
   out.health = std::move(health);
 }
 
+bool is_held_up_by_full_disks(const shards::Shard& row, const shard_view& view) {
+  return !has_room_for_split(newest_epoch_of(row, view.reports).members, group_id{row.group()}, view.health,
+                             view.reports);
+}
+
 /// The step at which the split of `keyspace`, whose shards are `described`, stands.
 split_status split_step_of(const keyspace_entry& keyspace, const keyspace_status& described,
-                           const shard_map& map, const capacity_status& capacity) {
+                           const shard_view& view, const capacity_status& capacity) {
+  const auto& map = *view.map;
   const auto goal = described.split.shards;
   const auto about = [&](const shard_placement& shard) {
     return "shard " + std::to_string(shard.shard) + ": " + shard.why;
@@ -186,6 +193,13 @@ split_status split_step_of(const keyspace_entry& keyspace, const keyspace_status
   if (const auto down = std::ranges::find(described.shards, false, &shard_placement::available);
       down != described.shards.end())
     return {goal, about(*down), true};
+  const auto waits_for_room = [&](const shard_row& row) {
+    const auto parent = map.unsealed_parent(*row);
+    return (parent || row->pruning()) && is_held_up_by_full_disks(parent ? *parent : *row, view);
+  };
+  if (const auto row = std::ranges::find_if(keyspace.shards, waits_for_room); row != keyspace.shards.end())
+    return {goal, "waiting for room: the disks of shard " + std::to_string((*row)->shard()) + " are full",
+            true};
   if (auto why =
           count([&](const auto& row) { return is_handover_pending(row, map); }, "have yet to take over");
       !why.empty())
@@ -215,15 +229,21 @@ keyspace_status status_of(const keyspace_entry& keyspace, const shard_view& view
     auto health = judge.health_of(row);
     excuse_new_replicas(health, row, view);
     // The map may not show yet that a node has returned, or that the shard has other members.
-    if (health.available && !shard.available)
-      shard.why = row_examiner{row, out.replicas, *view.map, judge.nodes()}.obstacle();
+    if (health.available && (!shard.available || !is_stable(row)))
+      shard.why = row_examiner{row, out.replicas, *view.map, judge.nodes(), view.reports}.obstacle();
     apply_health(shard, row, std::move(health));
     if (!shard.stable && is_stable(row) && !row.lost() && !row.dropping() && shard.why != pruning_text)
       if (const auto why = capacity.why_shard_waits(row); !why.empty())
         shard.why += "; " + why;
   }
   if (out.split.shards != 0)
-    out.split = split_step_of(keyspace, out, *view.map, capacity);
+    out.split = split_step_of(keyspace, out, view, capacity);
+  std::set<std::string> absent;
+  for (const auto& parent : view.map->parents())
+    if (parent->keyspace() == out.name && parent->ended())
+      for (const auto node : absent_nodes_needing_parent(*parent, view))
+        absent.insert(judge.nodes().at(node)->name());
+  out.parents_kept_for.assign(absent.begin(), absent.end());
   out.stable = out.split.shards == 0 && std::ranges::all_of(out.shards, &shard_placement::stable);
   return out;
 }

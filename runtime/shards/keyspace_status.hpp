@@ -35,6 +35,8 @@ struct keyspace_status {
   bool auto_shards = false;
   split_status split = {};
   std::string split_refusal = {};  ///< why the last split was given up
+  /// The nodes that are down and have missed a split, whose old shards stay for them. Set only from a view.
+  std::vector<std::string> parents_kept_for = {};
 };
 
 /// A keyspace of a node's configuration that has not been created yet.

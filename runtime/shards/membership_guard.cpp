@@ -64,12 +64,14 @@ std::optional<shard_obstacle> risk_to(const shards::Shard& row, const shard_heal
 }
 
 /// Whether at most half of the nodes that hold shards are receiving replicas.
-bool few_nodes_receive(const shard_map& map, const cluster_nodes& nodes) {
+bool few_nodes_receive(const shard_view& view, const cluster_nodes& nodes) {
   std::set<std::uint32_t> receiving;
-  for (const auto& row : map.rows())
+  for (const auto& row : view.map->rows()) {
+    const auto members = newest_epoch_of(*row, view.reports).members;
     for (const auto& node : row->target())
-      if (std::ranges::find(row->stable_members(), node.id()) == row->stable_members().end())
+      if (std::ranges::count(members, node_id{node.id()}) == 0)
         receiving.insert(node.id());
+  }
   const auto holders =
       std::ranges::count_if(nodes, [](const auto& one) { return one.second->holds_shards(); });
   return 2 * std::ssize(receiving) <= holders;
@@ -100,7 +102,7 @@ awaited_replicas replicas_awaited(const shard_view& view, node_id node, awaited_
   const auto& self = *judge.nodes().at(node);
   const auto for_readiness = purpose == awaited_by::readiness;
   // More replicas, or a drain, give most nodes something to copy. They must not all become unready at once.
-  const auto additions_count = !for_readiness || few_nodes_receive(*view.map, judge.nodes());
+  const auto additions_count = !for_readiness || few_nodes_receive(view, judge.nodes());
   const auto only_routes = for_readiness && !self.zone().empty() && !self.holds_shards();
   const auto is_predecessor = [&](const wire::Member& holder) {
     return holder.id() < node.value && holder.name() == self.name();

@@ -16,7 +16,7 @@ constexpr std::string_view prune_command = "?prune";
 static_assert(prune_command.front() == pruning_service);
 
 bool is_prune_command(const command_view& command) {
-  return command.kind == command_kind::node && command.body == prune_command;
+  return command.kind == command_kind::node && is_pruning_step(command.body);
 }
 
 class pruning_machine final : public machine_wrapper {
@@ -82,6 +82,10 @@ private:
 };
 
 }  // namespace
+
+bool is_pruning_step(std::string_view body) {
+  return body == prune_command;
+}
 
 std::unique_ptr<state_machine> make_pruning_machine(std::unique_ptr<state_machine> inner) {
   return std::make_unique<pruning_machine>(std::move(inner));

@@ -13,6 +13,9 @@ namespace quorate {
 /// its start.
 inline constexpr service_id pruning_service = own_services_from - 1;
 
+/// Whether this is the body of that clock's command.
+[[nodiscard]] bool is_pruning_step(std::string_view body);
+
 /// Returns a machine that has one more clock. It is `unfinished` while `inner` needs pruning, so the
 /// timekeeper keeps ordering its command, which calls shard_aware::prune. All else is passed on to `inner`.
 [[nodiscard]] std::unique_ptr<state_machine> make_pruning_machine(std::unique_ptr<state_machine> inner);

@@ -47,6 +47,8 @@ struct shard_assignment {
   std::uint64_t copy_bytes = 0;
   bool paused = false;    ///< for lack of disk space
   bool may_seal = false;  ///< it is this parent's turn on this node
+  bool may_prune = true;  ///< false while full disks leave the shard no majority with room
+  friend bool operator==(const shard_assignment&, const shard_assignment&) = default;
 };
 QUORATE_LOCAL_MESSAGE(shard_assignment, replica)
 
@@ -67,8 +69,9 @@ struct shard_progress {
   std::uint64_t split_step = 0;
   bool prepared = false;
   std::string split_refusal = {};
-  group_id first_child = {};  ///< 0 unless it has executed a seal
-  bool pruning = false;       ///< it has foreign rows, or no state yet
+  group_id first_child = {};   ///< 0 unless it has executed a seal
+  bool pruning = false;        ///< it has foreign rows, or no state yet
+  bool serves_backup = false;  ///< see replica_report
   friend bool operator==(const shard_progress&, const shard_progress&) = default;
 };
 QUORATE_LOCAL_MESSAGE(shard_progress, reconciler)

@@ -49,6 +49,8 @@ struct replica_report {
   /// The members of that epoch. Empty if the shard map already has them.
   std::vector<node_id> members = {};
   shard_load load = {};
+  bool serves_backup = false;  ///< it is a parent, and keeps the view of a backup's cut
+  bool lacks_seal = false;     ///< it is a parent, and has not executed its seal
   friend bool operator==(const replica_report&, const replica_report&) = default;
 };
 
@@ -58,6 +60,7 @@ struct node_room {
   std::optional<std::uint32_t> replicas_max = std::nullopt;  ///< including those that it has
   std::optional<std::uint64_t> excess_bytes = std::nullopt;  ///< of replicas, which a full node must shed
   std::uint32_t cores = 0;                                   ///< that its process may use; 0: unknown
+  bool lacks_hard_links = false;                             ///< a split copies the parents' files
   friend bool operator==(const node_room&, const node_room&) = default;
 };
 

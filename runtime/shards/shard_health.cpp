@@ -2,6 +2,7 @@
 #include "runtime/shards/shard_health.hpp"
 
 #include "runtime/shards/map_split.hpp"
+#include "runtime/shards/parent_retention.hpp"
 #include "runtime/shards/shard_room.hpp"
 
 #include <algorithm>
@@ -16,6 +17,12 @@ void raise_load(std::optional<shard_load>& largest, const shard_load& load) {
   largest = {std::max(before.bytes, load.bytes), std::max(before.keys, load.keys),
              std::max(before.writes_per_second, load.writes_per_second),
              std::max(before.busy_percent, load.busy_percent)};
+}
+
+/// Whether a member of the parent has started the child without its state, and so needs a whole copy before it votes.
+bool copies_inherited_state(const shards::Shard& row, node_id node, const replica_report& report) {
+  return row.parent() != 0 && report.state == replica_state::copying && !has_inherited_state(report.epoch) &&
+         std::ranges::count(row.first().members(), node.value, &wire::Member::id) > 0;
 }
 
 void halve_load(std::optional<shard_load>& load) {
@@ -124,7 +131,7 @@ replica_state shard_judge::state_of(node_id node, bool member, const shards::Sha
   if (!member)
     return replica_state::copying;
   if (report->epoch < newest)
-    return replica_state::catching_up;
+    return copies_inherited_state(row, node, *report) ? replica_state::copying : replica_state::catching_up;
   // The epoch lists it, and it still does not vote: it lacks the state that the epoch begins with.
   return report->state == replica_state::copying && report->epoch == newest ? replica_state::stopped
                                                                             : report->state;
@@ -145,7 +152,7 @@ shard_health shard_judge::own_health_of(const shards::Shard& row) const {
   const auto newest = newest_epoch_of(row, view_.reports);
   shard_health out;
   std::size_t voting = 0;
-  std::size_t quarantined = 0;
+  std::size_t repairing = 0;
   const auto add = [&](const wire::Member& holder) {
     const node_id node{holder.id()};
     if (out.find(node) != nullptr)
@@ -165,15 +172,15 @@ shard_health shard_judge::own_health_of(const shards::Shard& row) const {
     const auto cut_off = one.state == replica_state::unreachable && !is_down(node) &&
                          (report == nullptr || report->state < replica_state::quarantined);
     voting += can_vote(one.state) || cut_off ? 1U : 0U;
-    quarantined += one.state == replica_state::quarantined ? 1U : 0U;
+    repairing += one.state == replica_state::quarantined || one.state == replica_state::copying ? 1U : 0U;
   };
   std::ranges::for_each(row.target(), add);
   std::ranges::for_each(row.holders(), add);
   const auto members = newest.members.size();
   const auto without_data = row.lost() || row.upload() != 0;
   out.available = 2 * voting > members && !without_data;
-  // One sound replica is enough to repair the quarantined ones.
-  const auto repairs_itself = voting > 0 && 2 * (voting + quarantined) > members;
+  // One sound replica is enough to repair the members that are quarantined or have no state.
+  const auto repairs_itself = voting > 0 && 2 * (voting + repairing) > members;
   out.restorable = without_data || !repairs_itself;
   return out;
 }

@@ -175,6 +175,12 @@ bool is_target(const shards::Shard& row, node_id node) {
   return lists_node(row.target(), node);
 }
 
+bool is_in_record(const wire::Epoch& record, node_id node) {
+  return lists_node(record.members(), node) ||
+         std::ranges::any_of(record.observers(),
+                             [&](const wire::Observer& one) { return one.node().id() == node.value; });
+}
+
 cluster_nodes nodes_in(const wire::Epoch& record) {
   cluster_nodes nodes;
   for (const auto& one : record.members())

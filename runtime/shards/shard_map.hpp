@@ -118,5 +118,7 @@ using shared_map = std::shared_ptr<const shard_map>;
 /// Group 0's members and observers by ID. The values point into `record`.
 using cluster_nodes = std::map<node_id, const wire::Member*>;
 [[nodiscard]] cluster_nodes nodes_in(const wire::Epoch& record);
+/// Whether the node is one of them.
+[[nodiscard]] bool is_in_record(const wire::Epoch& record, node_id node);
 
 }  // namespace quorate

@@ -15,6 +15,16 @@ namespace quorate {
   return bytes + bytes / 4 + 1;
 }
 
+/// The free bytes that a node needs to split its replica of the shard. The children write their own rows anew while the parent
+/// still has all. Each needs the whole size if the node cannot link files, or if it keeps the whole history.
+[[nodiscard]] std::uint64_t space_for_children(const shards::Shard& row, node_id node,
+                                               const reports_by_node& reports);
+
+/// By node, the space for the children that the map lists and the node has not measured yet. Once it has, its own report
+/// leaves out what they may still write.
+[[nodiscard]] std::map<node_id, std::uint64_t> space_promised_to_splits(const shard_map& map,
+                                                                        const reports_by_node& reports);
+
 /// Null if the node has not reported a replica of the group.
 [[nodiscard]] const replica_report* find_report(const reports_by_node& reports, node_id node, group_id group);
 [[nodiscard]] bool is_stopped(const reports_by_node& reports, node_id node, group_id group);
@@ -33,5 +43,10 @@ namespace quorate {
 [[nodiscard]] bool majority_has_room(std::span<const node_id> members, group_id group,
                                      disk_level refused_from, const health_by_node& health,
                                      const reports_by_node& reports, node_id without = {});
+
+/// Whether a parent may be sealed, or a child pruned. Both wait while full disks leave the shard no majority with room, so
+/// that a split does not use the disk reserve.
+[[nodiscard]] bool has_room_for_split(std::span<const node_id> members, group_id group,
+                                      const health_by_node& health, const reports_by_node& reports);
 
 }  // namespace quorate

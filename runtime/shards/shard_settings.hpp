@@ -32,7 +32,7 @@ struct shard_settings {
   /// A keyspace with `auto_shards` splits when it has needed more shards for this long,
   duration split_after = std::chrono::minutes{10};
   duration split_interval = std::chrono::hours{1};  ///< and has not doubled for this long
-  /// A succeeded parent answers repeated requests for this long, which must cover the longest life of a call.
+  /// A succeeded parent answers repeated requests for at least this long, which must cover the longest life of a call.
   duration keep_parents_for = std::chrono::seconds{70};
 };
 

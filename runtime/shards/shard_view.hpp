@@ -40,7 +40,7 @@ struct shard_view {
   std::string moved = {};
   /// The last report of this node and of each other one that has sent any; see shard_health.hpp.
   reports_by_node reports = {};
-  std::set<group_id> paused = {};  ///< this node's replicas that have paused for lack of disk space
+  std::set<group_id> paused = {};  ///< this node's replicas that are paused or erased for lack of disk space
 };
 using shared_view = std::shared_ptr<const shard_view>;
 

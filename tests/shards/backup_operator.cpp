@@ -32,9 +32,22 @@ duration backup_operator::up_to(duration most) {
   return duration{random_.below(static_cast<std::uint64_t>(most.count()) + 1)};
 }
 
+void backup_operator::end_cuts_at_parents() {
+  around_.events.after(1s, [this] { end_cuts_at_parents(); });
+  cuts::Command end;
+  end.set_step(cuts::Command::END);
+  for (const auto& parent : around_.shards->map()->parents())
+    for (const auto id : cuts_) {
+      end.set_id(id);
+      auto request = cuts::request_for(parent, end);
+      request.timeout = backup_request_timeout;
+      nodes_.request(0, std::move(request), [](const client_reply&) {});
+    }
+}
+
 void backup_operator::write_next() {
   if (nodes_.healed())
-    return;
+    return has_splits(around_.plan) ? end_cuts_at_parents() : void();
   around_.events.after(5ms, [this] { write_next(); });
   auto& all = nodes_.operations();
   if (!around_.shards->all_created() || (!writes_.empty() && !all[writes_.back()].returned &&
@@ -52,7 +65,7 @@ void backup_operator::write_next() {
 }
 
 void backup_operator::begin_cut() {
-  if (nodes_.healed())
+  if (nodes_.healed() || around_.events.now() >= how_.last_cut_before)
     return;
   around_.events.after(how_.send_delay_max * 4 + up_to(400ms), [this] { begin_cut(); });
   if (around_.shards->all_created())
@@ -82,7 +95,9 @@ void backup_operator::advance(const shared_attempt& one) {
   }
   if (one->cut.finished() && !one->cut.failed()) {
     one->ended = around_.events.now();
-    download(one, 0, {});
+    if (how_.download_delay == duration{})
+      return download(one, 0, {});
+    around_.events.after(how_.download_delay, [this, one] { download(one, 0, {}); });
   }
 }
 
@@ -100,6 +115,7 @@ void backup_operator::on_reply(const shared_attempt& one, const client_request& 
     nodes_.request(one->node, early, [](const client_reply&) {});
   }
   one->cut.on(reply);
+  cuts_.insert(one->cut.id());
   advance(one);
 }
 
@@ -108,8 +124,10 @@ void backup_operator::download(const shared_attempt& one, std::size_t part, cons
     return verify(*one);
   send(one, cuts::page_query{one->cut.id(), from}.request_for(one->cut.parts()[part].row),
        [this, one, part](const client_reply& reply) {
-         if (reply.code != errc::ok)
+         if (reply.code != errc::ok) {
+           ++around_.rare["backups: a download fails"];
            return;
+         }
          const auto page = cuts::page::of(reply.body.view());
          one->rows += page.rows;
          download(one, page.next.empty() ? part + 1 : part, std::string{page.next});

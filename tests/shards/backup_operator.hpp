@@ -18,9 +18,11 @@ public:
     duration send_delay_max = std::chrono::milliseconds{30};
     std::size_t coordinators = 1;
     bool releases_early = false;  ///< a mutant: seals each group as soon as it is held
+    duration last_cut_before = duration::max();
+    duration download_delay{};  ///< between a cut and the reading of its first page
   };
 
-  /// Counts the checked backups in `around.rare`, under "backups".
+  /// Counts the checked backups in `around.rare`, under "backups", and the others under "backups: a download fails".
   backup_operator(cluster& nodes, sim_context& around, const habits& how);
 
 private:
@@ -29,6 +31,8 @@ private:
 
   void write_next();
   void begin_cut();
+  /// A parent stays for as long as it has a view, so after the faults all cuts are ended there.
+  void end_cuts_at_parents();
   void send(const shared_attempt& one, client_request request, std::function<void(const client_reply&)> done);
   void advance(const shared_attempt& one);
   void on_reply(const shared_attempt& one, const client_request& request, const client_reply& reply);
@@ -41,6 +45,7 @@ private:
   habits how_;
   prng random_;
   std::vector<std::uint64_t> writes_;  ///< their numbers in the history
+  std::set<std::uint64_t> cuts_;
 };
 
 }  // namespace quorate::testing

@@ -188,6 +188,14 @@ TEST_CASE("full nodes shed their replicas, and writes go on") {
   });
 }
 
+TEST_CASE("a paused replica does not fill the disk that another has left") {
+  // Both replicas of n2 pause. The move of one takes so long that the other has missed more than fits.
+  auto plan = two_small_disks();
+  plan.seed = 26;
+  const auto result = run(plan, *find_protocol("raft"));
+  CHECK_MESSAGE(result.ok, result.failure);
+}
+
 TEST_CASE("a replica with nowhere to go pauses, keeps its place, and catches up when there is room") {
   auto plan = one_small_disk_of_three();
   SUBCASE("while it runs") {}

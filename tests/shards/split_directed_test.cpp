@@ -13,64 +13,6 @@ namespace quorate::testing::live_split {
 
 namespace {
 
-/// Runs the scenario with each protocol, or with the one of its seed if that is not 0. Returns the reports that are ok.
-std::vector<report> run_directed(scenario plan, const options& how = {}) {
-  const auto wanted = run_options_of_environment();
-  std::vector<report> reports;
-  if (wanted.one_run())
-    return reports;
-  const auto protocols =
-      plan.seed == 0 || !wanted.protocol.empty() ? wanted.protocols() : std::vector{protocol_of(plan.seed)};
-  plan.seed += wanted.first;
-  for (const auto& ordering : protocols) {
-    auto result = run(plan, ordering, traced(how));
-    CHECK_MESSAGE(result.ok,
-                  "QUORATE_PROTOCOL=" << ordering.name << ", seed " << plan.seed << ": " << result.failure);
-    if (result.ok)
-      reports.push_back(std::move(result));
-  }
-  return reports;
-}
-
-std::uint64_t times(const report& result, const std::string& event) {
-  const auto found = result.rare.find("split: " + event);
-  return found == result.rare.end() ? 0 : found->second;
-}
-
-std::size_t shards_at_end(const report& result) {
-  return result.map->find("k")->shards.size();
-}
-
-/// Checks that each request from shortly before the split on has succeeded in time, unless it named an outdated count.
-void check_served(const report& result, duration longest, node_id except = {}) {
-  std::size_t count = 0;
-  for (const auto& op : result.operations.list()) {
-    if (op.shards.keyspace.empty() || op.invoked < split_at - 100ms || op.at == except ||
-        (op.shards.part == shard_selector::scope::shard && op.code == errc::precondition_failed))
-      continue;
-    ++count;
-    INFO("operation " << op.number << " on n" << op.at.value << " at " << op.invoked / 1ms << " ms, key "
-                      << op.key);
-    CHECK_MESSAGE(op.code == errc::ok, std::string{to_string(op.code)} << " " << op.result);
-    // A request that names a child waits for its parent's turn.
-    if (op.shards.part != shard_selector::scope::shard)
-      CHECK((op.returned.value_or(op.invoked) - op.invoked) / 1ms <= longest / 1ms);
-  }
-  CHECK(count >= 50);
-}
-
-/// No parent with an even shard number gets its turn while `stuck` is set, until its node restarts.
-void withhold_seals(options& how, const bool& stuck) {
-  plant(how, role_kind::replica, [&stuck](const role_identity&) {
-    return defect{nullptr, [&stuck](node_id&, box& message) {
-                    change<shard_assignment>(message, [&](shard_assignment& assigned) {
-                      assigned.may_seal = assigned.may_seal && !(stuck && assigned.row->shard() % 2 == 0);
-                    });
-                    return true;
-                  }};
-  });
-}
-
 /// Sends a request to "k" at a time. It must succeed, and the function gets its response.
 using request_scheduler =
     std::function<void(duration, client_request, std::function<void(std::string_view)>)>;
@@ -125,30 +67,6 @@ TEST_CASE("the children of a split spread over further nodes") {
         nodes.insert(node.id());
     CHECK(nodes.size() == 6);
     check_served(result, 1s);
-  }
-}
-
-TEST_CASE("a split ends while a minority is down, which then catches up") {
-  auto plan = quiet_split(0, 2, 4, 4s);
-  SUBCASE("from its parents") {}
-  SUBCASE("after the parents are gone") {
-    plan.faults_for = 9s;
-    plan.clients.think_max = 200ms;
-  }
-  plan.faults.insert(plan.faults.begin(), {1s, 1h, fault_kind::crash, {node_id{3}}});
-  options how;
-  how.drive = [&plan](cluster&, sim_context& around) {
-    around.events.at(plan.faults_for - 1ms, [&around] {
-      const auto& map = *around.shards->map();
-      if (map.is_splitting(*map.find("k")) || (around.plan.faults_for > 4s && !map.parents().empty()))
-        around.result.fail("split", "it waits for the node that is down");
-    });
-  };
-  for (const auto& result : run_directed(plan, how)) {
-    CHECK(shards_at_end(result) == 4);
-    check_served(result, 2s, node_id{3});
-    if (plan.faults_for > 4s)
-      CHECK(times(result, "a member starts a child without its state") > 0);
   }
 }
 

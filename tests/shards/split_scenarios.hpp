@@ -3,6 +3,8 @@
 #pragma once
 
 #include "protocols/registry.hpp"
+#include "runtime/shards/replica_messages.hpp"
+#include "tests/harness/checks/shard_checks.hpp"
 #include "tests/harness/sim/cluster.hpp"
 #include "tests/harness/sim/explore.hpp"
 #include "tests/harness/sim/faulty_role.hpp"
@@ -67,6 +69,64 @@ inline void plant(options& how, role_kind kind, const std::function<defect(const
       return whole;
     return std::make_unique<faulty_role>(std::move(whole), make(who));
   };
+}
+
+/// Runs the scenario with each protocol, or with the one of its seed if that is not 0. Returns the reports that are ok.
+inline std::vector<report> run_directed(scenario plan, const options& how = {}) {
+  const auto wanted = run_options_of_environment();
+  std::vector<report> reports;
+  if (wanted.one_run())
+    return reports;
+  const auto protocols =
+      plan.seed == 0 || !wanted.protocol.empty() ? wanted.protocols() : std::vector{protocol_of(plan.seed)};
+  plan.seed += wanted.first;
+  for (const auto& ordering : protocols) {
+    auto result = run(plan, ordering, traced(how));
+    CHECK_MESSAGE(result.ok,
+                  "QUORATE_PROTOCOL=" << ordering.name << ", seed " << plan.seed << ": " << result.failure);
+    if (result.ok)
+      reports.push_back(std::move(result));
+  }
+  return reports;
+}
+
+inline std::uint64_t times(const report& result, const std::string& event) {
+  const auto found = result.rare.find("split: " + event);
+  return found == result.rare.end() ? 0 : found->second;
+}
+
+inline std::size_t shards_at_end(const report& result) {
+  return result.map->find("k")->shards.size();
+}
+
+/// Checks that each request from shortly before the split on has succeeded in time, unless it named an outdated count.
+inline void check_served(const report& result, duration longest, node_id except = {}) {
+  std::size_t count = 0;
+  for (const auto& op : result.operations.list()) {
+    if (op.shards.keyspace.empty() || op.invoked < split_at - 100ms || op.at == except ||
+        (op.shards.part == shard_selector::scope::shard && op.code == errc::precondition_failed))
+      continue;
+    ++count;
+    INFO("operation " << op.number << " on n" << op.at.value << " at " << op.invoked / 1ms << " ms, key "
+                      << op.key);
+    CHECK_MESSAGE(op.code == errc::ok, std::string{to_string(op.code)} << " " << op.result);
+    // A request that names a child waits for its parent's turn.
+    if (op.shards.part != shard_selector::scope::shard)
+      CHECK((op.returned.value_or(op.invoked) - op.invoked) / 1ms <= longest / 1ms);
+  }
+  CHECK(count >= 50);
+}
+
+/// No parent with an even shard number gets its turn while `stuck` is set, until its node restarts.
+inline void withhold_seals(options& how, const bool& stuck) {
+  plant(how, role_kind::replica, [&stuck](const role_identity&) {
+    return defect{nullptr, [&stuck](node_id&, box& message) {
+                    change<shard_assignment>(message, [&](shard_assignment& assigned) {
+                      assigned.may_seal = assigned.may_seal && !(stuck && assigned.row->shard() % 2 == 0);
+                    });
+                    return true;
+                  }};
+  });
 }
 
 /// Runs the seeds that the environment asks for, or else `usual` of them. Returns how often each rare path was taken.

@@ -188,11 +188,14 @@ void shard_lifecycle::run_step(group_id group, store_step step, std::function<vo
 }
 
 void shard_lifecycle::retry_later(group_id group, const failure& why) {
-  const auto failures = ++shards_.at(group).failures;
+  auto& state = shards_.at(group);
+  const auto failures = ++state.failures;
   // Views of a store usually close within moments.
   const auto expected = why.code == errc::in_use && failures <= store_retry_doublings_max;
   if (!expected && std::has_single_bit(failures))
     parts_.environment->log(severity::error, "storage", why.message + "; trying again");
+  if (!expected && failures > 1 && state.waiting_start && state.to_erase == shard::erasure::none)
+    parts_.board->set_store_failure(*state.waiting_start->row, why.message);
   parts_.self->run_delayed(store_retry_min * (1 << std::min(failures, store_retry_doublings_max)),
                            [this, group] {
                              shards_.at(group).busy = false;

@@ -171,7 +171,11 @@ void shard_checks::erases(node_id node, group_id group, bool set_aside) {
   if (const auto found = shards_.find(group); found != shards_.end()) {
     if (found->second.sealed && !set_aside)
       check_parent_may_go(node, found->second);
-    found->second.placement->erases(node, set_aside);
+    // No request needs the votes of a succeeded parent.
+    if (!found->second.succeeded)
+      found->second.placement->erases(node, set_aside);
+    else if (!found->second.removed)
+      ++around_.rare["split: a node erases its parent early"];
   }
 }
 

@@ -35,6 +35,7 @@ public:
     std::vector<feed_row> followed;     ///< for its children's checks
     bool sealed = false;
     std::optional<time_point> succeeded;  ///< when the map first showed that both children have run
+    std::set<node_id> left;  ///< of a child: its parent's holders that have not always been its own
 
     [[nodiscard]] bool has_executed(std::uint64_t digest) const {
       return executed.contains(digest) || inherited.contains(digest);
@@ -67,6 +68,8 @@ public:
   /// A store of the group has come to `index`.
   void advanced(group_id group, log_index index, const store_view& state);
   void erases(node_id node, group_id group, bool set_aside);
+  /// Fails if the node erases a parent without having the state of each shard that took its place there.
+  void check_copy_stays(node_id node, group_id group, const std::function<bool(group_id)>& has_state);
   /// A snapshot of the group was taken after `next` batches. Returns the ID under which it must be uploaded.
   [[nodiscard]] std::uint64_t backed_up(group_id group, log_index next);
 
@@ -110,6 +113,9 @@ private:
   void follow_seal(shard& parent, const store_view& state);
   void inherit(shard& child, const shard& parent);
   void check_parent_may_go(node_id node, const shard& parent);
+  /// Null if the node has all descendants that it is to have.
+  [[nodiscard]] const shard* missing_descendant(node_id node, const shard& parent,
+                                                const std::function<bool(group_id)>& has_state) const;
   [[nodiscard]] operation part_of_split_scan(const operation& op, const shard& one);
   void executed(node_id node, log_index index, std::span<const command_view> commands);
   void show(shard& to, const operation& op);

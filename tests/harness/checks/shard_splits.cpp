@@ -54,6 +54,9 @@ void shard_checks::follow_splits(const shard_map& before) {
     const auto row = map_->find(group);
     if (!row)
       continue;
+    for (const auto& member : row->first().members())
+      if (!is_holder(*row, node_id{member.id()}))
+        one.left.emplace(member.id());
     count("a shard is prepared", row->prepared() && !one.row->prepared());
     count("a child is pruned", !row->pruning() && one.row->pruning());
     count("a child doubles beside its parent",
@@ -117,6 +120,31 @@ void shard_checks::check_parent_may_go(node_id node, const shard& parent) {
                                                 child->second.row->stable_epoch() <= first_epoch_of_child)
       fail("split", quorate::text(node) + " erases g" + std::to_string(parent.row->group()) +
                         " before its child g" + std::to_string(group.value) + " is stable");
+}
+
+const shard_checks::shard*
+shard_checks::missing_descendant(node_id node, const shard& parent,
+                                 const std::function<bool(group_id)>& has_state) const {
+  for (const auto group : children_of_row(*parent.row)) {
+    const auto found = shards_.find(group);
+    if (found == shards_.end() || found->second.left.contains(node) || has_state(group))
+      continue;
+    const auto& child = found->second;
+    const auto* missing = child.sealed ? missing_descendant(node, child, has_state) : &child;
+    if (missing != nullptr && !missing->dropping_since)
+      return missing;
+  }
+  return nullptr;
+}
+
+void shard_checks::check_copy_stays(node_id node, group_id group,
+                                    const std::function<bool(group_id)>& has_state) {
+  const auto parent = shards_.find(group);
+  if (parent == shards_.end() || !parent->second.sealed || !is_holder(*parent->second.row, node))
+    return;
+  if (const auto* missing = missing_descendant(node, parent->second, has_state))
+    fail("split", quorate::text(node) + " erases g" + std::to_string(group.value) + ", and has no copy of g" +
+                      std::to_string(missing->row->group()));
 }
 
 bool shard_checks::repeats_hint(group_id from, const box& message) const {

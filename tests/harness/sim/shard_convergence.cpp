@@ -2,6 +2,7 @@
 #include "tests/harness/sim/shard_convergence.hpp"
 
 #include "actors/machine_wrapper.hpp"
+#include "runtime/shards/parent_retention.hpp"
 #include "runtime/state/machine_view.hpp"
 
 #include <algorithm>
@@ -109,11 +110,23 @@ std::string shard_convergence::misplaced() const {
   return {};
 }
 
+bool shard_convergence::is_kept_for_dead_node(const shards::Shard& parent) const {
+  const auto live = live_nodes();
+  return std::ranges::any_of(parent.holders(), [&](const wire::Member& holder) {
+    const node_id node{holder.id()};
+    return is_in_record(around_.shards->cluster_record(), node) &&
+           std::ranges::none_of(live, [&](std::size_t i) { return cluster_.node(i).id() == node; }) &&
+           lacks_descendant(parent, node, *around_.shards->map(), [](group_id) { return epoch_id{}; });
+  });
+}
+
 std::string shard_convergence::unfinished(group_id group, const shard_checks::shard& shard) const {
   const auto& row = *shard.row;
   const auto& record = shard.placement->record();
   if (row.dropping())
     return record.ended() ? "has ended, but its row remains" : "is being dropped, but has not ended";
+  if (shard.succeeded && is_kept_for_dead_node(row))
+    return {};
   if (is_parent(row))
     return shard.succeeded ? "is succeeded, but its row remains"
            : shard.sealed  ? "is sealed, but not succeeded"
@@ -251,6 +264,8 @@ std::string shard_convergence::awake(bool allow_clocks) {
     const auto machine = shard.work->make_machine()();
     for (const auto* n : live_members(shard)) {
       const auto held = n->disk().shards().find(group);
+      if (shard.succeeded && held == n->disk().shards().end())
+        continue;
       const auto waits =
           held != n->disk().shards().end() &&
           std::ranges::any_of(machine->clocks(machine_view{held->second}), &machine_clock::awaited);

@@ -37,6 +37,7 @@ private:
   [[nodiscard]] std::string misplaced() const;
   [[nodiscard]] std::string unfinished(group_id group, const shard_checks::shard& shard) const;
   [[nodiscard]] std::string wrong_on_disk(const sim_node& n) const;
+  [[nodiscard]] bool is_kept_for_dead_node(const shards::Shard& parent) const;
   [[nodiscard]] std::string stream_behind() const;
   [[nodiscard]] std::string work_left() const;
   /// Names a replica that is awake. With `allow_clocks`, it skips those whose machine waits for its clock.

@@ -260,6 +260,9 @@ private:
   /// In scenarios with limited disks, measures and reports until the node crashes.
   void watch_disk();
   void check_replica_fits(group_id group);
+  void link_clone(group_id child, group_id parent);
+  /// Ends the sharing of the clones that were pruned a while ago, whatever that takes. Returns whether there was one.
+  bool rewrite_pruned_clones();
   [[nodiscard]] sim_role* find(const role_address& role);
   [[nodiscard]] sim_role* find(const role_address& role, std::uint64_t serial);
   /// How long a message to a role of this node waits.
@@ -320,6 +323,13 @@ private:
   std::optional<std::uint64_t> disk_limit_;
   std::uint64_t exhausted_at_ = 0;       ///< bytes of the shards' stores
   std::map<group_id, unsigned> copies_;  ///< begun under the limit
+  /// A child that shares its parent's files, and so takes no space of its own for what it has inherited.
+  struct linked_clone {
+    group_id parent;
+    std::uint64_t bytes = 0;
+    std::optional<time_point> rewritten_at = std::nullopt;  ///< set once it is pruned
+  };
+  std::map<group_id, linked_clone> linked_;
   int frozen_ = 0;
   time_point frozen_at_{};
   duration stood_still_{};

@@ -67,6 +67,7 @@ void sim_node::finish_clone(group_id child, const store_view& parent) {
   around_.shards->cloned(id(), child, parent, state);
   ++around_.rare["split: a clone is durable"];
   check_replica_fits(child);
+  link_clone(child, group_id{row->parent()});
   cluster_.replicas_change(id());
   later(short_while(10, 2'000), [this, child] {
     if (const auto start = cloning_.extract(child); start && !dying_)

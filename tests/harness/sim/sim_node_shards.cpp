@@ -6,6 +6,7 @@
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/placement/reconciler.pb.h"
 #include "runtime/replica/replica.hpp"
+#include "runtime/state/store_keys.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -77,6 +78,11 @@ void sim_node::erase_group(group_id group, bool set_aside) {
   around_.log.line(around_.events.now(), quorate::text(id()),
                    (set_aside ? "sets aside g" : "erases g") + std::to_string(group.value));
   around_.shards->erases(id(), group, set_aside);
+  if (!set_aside)
+    around_.shards->check_copy_stays(id(), group, [this](group_id descendant) {
+      const auto held = disk_->shards().find(descendant);
+      return held != disk_->shards().end() && held->second.get(store_keys::applied);
+    });
   erasing_.insert(group);
   cloning_.erase(group);
   if (groups_.contains(group))

@@ -10,6 +10,7 @@ namespace quorate::testing {
 namespace {
 
 constexpr duration disk_measured_every = std::chrono::milliseconds{20};
+constexpr duration clone_rewritten_after = std::chrono::milliseconds{300};
 /// The planner may try once with an outdated size, and once more after its pause.
 constexpr unsigned copies_of_one_shard_max = 2;
 
@@ -38,6 +39,22 @@ void sim_node::limit_disk(std::optional<std::uint64_t> bytes) {
   exhausted_at_ = bytes ? std::max(*bytes, used) + *bytes / 2 : 0;
 }
 
+void sim_node::link_clone(group_id child, group_id parent) {
+  if (has_limited_disks(around_.plan))
+    linked_[child] = {parent, stored_bytes(disk_->shards().at(child))};
+}
+
+bool sim_node::rewrite_pruned_clones() {
+  const auto now = around_.events.now();
+  for (auto& [group, clone] : linked_)
+    if (const auto row = around_.shards->map()->find(group); !clone.rewritten_at && (!row || !row->pruning()))
+      clone.rewritten_at = now + clone_rewritten_after;
+  return std::erase_if(linked_, [&](const auto& one) {
+           return !disk_->shards().contains(one.first) ||
+                  one.second.rewritten_at.value_or(time_point::max()) <= now;
+         }) > 0;
+}
+
 bool sim_node::measure_disk() {
   disk_room room{disk_low_ > 0 ? disk_level::full : disk_level::roomy};
   if (const auto limit = around_.plan.shards.n1_replicas_max; limit > 0 && blank_.name == "n1")
@@ -47,8 +64,23 @@ bool sim_node::measure_disk() {
   if (has_limited_disks(around_.plan))
     for (const auto& [group, state] : disk_->shards())
       used += measured.store_bytes[group] = stored_bytes(state);
+  const auto has_rewritten = rewrite_pruned_clones();
+  std::map<group_id, std::uint64_t> shared;  // by parent
+  for (const auto& [group, clone] : linked_) {
+    used -= std::min(clone.bytes, measured.store_bytes[group]);
+    shared[clone.parent] = clone.bytes;
+  }
+  std::uint64_t promised = 0;
+  for (const auto& [parent, bytes] : shared) {
+    promised += bytes;
+    used += disk_->shards().contains(parent) ? 0 : bytes;
+  }
   if (disk_limit_) {
     const auto limit = *disk_limit_;
+    if (has_rewritten && used > limit)
+      ++around_.rare["split: a child's files reach into the reserve"];
+    if (used > limit - limit / 4 && room.level == disk_level::roomy && has_splits(around_.plan))
+      room.level = disk_level::low;
     const auto aim = limit - limit / 4;
     if (used > limit || (setup_.room.level == disk_level::full && used > limit - limit / 8)) {
       room.level = disk_level::full;
@@ -56,7 +88,7 @@ bool sim_node::measure_disk() {
       measured.reserve_bytes = limit / 2;
       measured.free_bytes = std::min(exhausted_at_ - std::min(exhausted_at_, used), limit / 2);
     }
-    room.free_bytes = aim - std::min(aim, used);
+    room.free_bytes = aim - std::min(aim, used + promised);
     if (used > exhausted_at_)
       broken("space", quorate::text(id()) + " has filled its disk: its shards have " + std::to_string(used) +
                           " bytes, and the reserve begins at " + std::to_string(limit));

@@ -85,6 +85,20 @@ struct splitting_cluster : planner_cluster {
   void prune() {
     report(map->rows(), [](const shards::Shard&, shards::Report& out) { out.set_pruned(true); });
   }
+  /// From now on these nodes report that they serve all their shards with this load.
+  void report_replicas(const std::set<std::uint32_t>& ids,
+                       const std::function<shard_load(const shards::Shard&)>& load = {}) {
+    adjust_view = [this, ids, load](shard_view& view) {
+      for (const auto id : ids) {
+        node_report report{{}, {std::nullopt, limits::replicas_of_node_max, std::nullopt, 8}};
+        for (const auto& one : map->held_by(node_id{id}))
+          report.replicas[group_id{one->group()}] = {
+              replica_state::serving, epoch_id{one->stable_epoch()}, {}, load ? load(*one) : shard_load{}};
+        view.reports[node_id{id}] = std::make_shared<const node_report>(std::move(report));
+      }
+    };
+    publish();
+  }
   [[nodiscard]] shards::Keyspace settings() const { return map->find("k")->settings; }
   [[nodiscard]] keyspace_status status() const {
     shard_view view{
@@ -115,6 +129,7 @@ TEST_CASE("a split doubles once all shards are prepared, and responds when the c
   c.prune();
   CHECK(c.status().stable);
 
+  c.report_replicas({1, 2, 3});
   c.pass(69s);
   CHECK(c.map->parents().size() == 3);
   c.pass(1500ms);
@@ -184,14 +199,130 @@ TEST_CASE("a doubling needs room on each node for two more replicas of each shar
   CHECK(fails(c.split(6), errc::too_few_nodes, "n2 would have 9 replicas"));
   set_room({1'000, 9});
   c.begin_split(6);
-  set_room({299, 9});
+  // Below level 9 each child may take the whole size, and a quarter is the margin.
+  constexpr std::uint64_t needed = 3 * 226;
+  set_room({needed - 1, 9});
   c.prepare();
   CHECK(c.settings().shards() == 3);
   CHECK(c.status().split.blocked);
   CHECK(has(c.status().split.why, "n2 needs disk space"));
   CHECK(has(c.status().split.why, "disk reserve"));
-  set_room({300, 9});
+  set_room({needed, 9});
   CHECK(c.settings().shards() == 6);
+}
+
+TEST_CASE("a doubling counts the room that other splits will still take, and waits for unknown sizes") {
+  splitting_cluster c{3};
+  c.record.set_level(divided_history_level);
+  for (auto& member : *c.record.mutable_members())
+    member.set_level(divided_history_level);
+  c.create(1);
+  REQUIRE(c.put("other", 1).code == errc::ok);
+  c.finish_moves();
+  node_room room{1'300, limits::replicas_of_node_max};
+  std::uint64_t bytes = 0;
+  c.adjust_view = [&](shard_view& view) {
+    node_report report{{}, room};
+    for (const auto& one : c.map->held_by(node_id{1}))
+      if (one->parent() == 0)
+        report.replicas[group_id{one->group()}] = {replica_state::serving, {}, {}, {bytes}};
+    for (const std::uint32_t id : {1, 2, 3})
+      view.reports[node_id{id}] = std::make_shared<const node_report>(report);
+  };
+  const auto doubled_with = [&](std::uint64_t free) {
+    room.free_bytes = free;
+    c.publish();
+    c.pass(2s);
+    return c.map->parents().size();
+  };
+  auto other = splitting_cluster::split_request(2);
+  other.keyspace.set_name("other");
+  REQUIRE(c.ask(1, other).code == errc::ok);
+  c.begin_split(2);
+  c.prepare();
+  CHECK(doubled_with(1'300) == 0);
+  bytes = 1'000;
+  CHECK(doubled_with(1'250) == 0);
+  room.lacks_hard_links = true;
+  CHECK(doubled_with(1'300) == 0);
+  CHECK(has(c.status().split.why, "no hard links"));
+  room.lacks_hard_links = false;
+  CHECK(doubled_with(1'300) == 1);
+  CHECK(doubled_with(2'500) == 1);
+  CHECK(doubled_with(2'502) == 2);
+}
+
+TEST_CASE("a parent stays for a member that is down, until it has the children or is removed") {
+  splitting_cluster c{3};
+  c.create(1);
+  c.dead = {3};
+  c.report_replicas({1, 2});
+  c.begin_split(2);
+  c.prepare();
+  c.hand_over();
+  c.prune();
+  c.pass(1h);
+  CHECK(c.map->parents().size() == 1);
+  CHECK(c.status().parents_kept_for == std::vector<std::string>{"n3"});
+  SUBCASE("it returns") {
+    c.dead.clear();
+    c.publish();
+    c.pass(1min);
+    CHECK(c.map->parents().size() == 1);
+    c.report_replicas({1, 2, 3});
+  }
+  SUBCASE("it is removed") {
+    c.record.mutable_members()->RemoveLast();
+    c.publish();
+  }
+  c.pass(1s);
+  CHECK(c.map->parents().empty());
+}
+
+TEST_CASE("a request to create a keyspace may name a number of shards from before its splits") {
+  splitting_cluster c{3};
+  c.create(2);
+  CHECK(fails(c.put("k", 1), errc::keyspace_exists, "cannot be merged"));
+  REQUIRE(c.put_auto().code == errc::ok);
+  c.begin_split(8);
+  for (int doubling = 0; doubling < 2; ++doubling) {
+    c.prepare();
+    c.hand_over();
+    c.prune();
+  }
+  REQUIRE(c.settings().shards() == 8);
+  CHECK(c.put("k", 2).code == errc::ok);
+  CHECK(c.put("k", 4, 2).code == errc::ok);
+  CHECK(c.settings().shards() == 8);
+  CHECK(c.settings().replicas() == 2);
+  CHECK(c.settings().auto_shards());
+  CHECK(fails(c.put("k", 3), errc::keyspace_exists, "cannot be merged"));
+}
+
+TEST_CASE("an automatic split goes by the average load of the median shard") {
+  struct pattern {
+    duration busy;
+    duration idle;
+    std::uint32_t busy_shards;
+    bool splits;
+  };
+  for (const auto& load : {pattern{6s, 2s, 3, true}, pattern{2s, 6s, 3, false}, pattern{8s, 0s, 1, false}}) {
+    splitting_cluster c{3};
+    REQUIRE(c.put_auto().code == errc::ok);
+    c.finish_moves();
+    const auto work = [&](std::uint32_t percent, duration time) {
+      c.report_replicas({1, 2, 3}, [=](const shards::Shard& row) {
+        return shard_load{.busy_percent = row.shard() < load.busy_shards ? percent : 0};
+      });
+      c.pass(time);
+    };
+    for (const auto end = c.now + 11min; c.now < end && c.settings().split_to() == 0;) {
+      work(100, load.busy);
+      work(0, load.idle);
+    }
+    CHECK((c.settings().split_to() == 6) == load.splits);
+    CHECK(c.now >= time_point{} + 10min);
+  }
 }
 
 TEST_CASE("a dead minority does not hold up a split") {
@@ -245,6 +376,7 @@ TEST_CASE("a child's replica is starting only in its first epoch, and then shows
   CHECK(shown(replica_state::catching_up, first_epoch_of_child + 1) == replica_state::catching_up);
   CHECK(shown(replica_state::serving, first_epoch_of_child + 1) == replica_state::serving);
 
+  c.report_replicas({1, 2, 3});
   c.pass(71s);
   REQUIRE(c.map->parents().empty());
   CHECK(shown(replica_state::serving, first_epoch_of_child) == replica_state::catching_up);
@@ -279,6 +411,7 @@ TEST_CASE("a drain moves children once they have taken over, and waits for their
   c.hand_over();
   CHECK(c.targets_on(3) == 0);
   c.finish_moves();
+  c.report_replicas({1, 2, 3, 4});
   c.pass(60s);
   CHECK(c.removals.empty());
   c.pass(12s);

@@ -258,6 +258,44 @@ TEST_CASE("two parents may seal at a time, and a turn lasts until the children h
   CHECK(seals_granted(f) == std::set{3U});
 }
 
+TEST_CASE("a replica that has missed a split is set aside if a restore has replaced a child") {
+  for (const auto is_restored : {false, true}) {
+    fixture f;
+    f.show(f.map);
+    const auto parent = f.group();
+    f.deliver(prepared_progress(), parent);
+    f.edit([&](map_editor& editor) {
+      auto keyspace = f.map->find("users")->settings;
+      keyspace.set_shards(2);
+      editor.put_without_rows(keyspace);
+      for (const std::uint32_t shard : {0U, 1U}) {
+        auto row = editor.new_row(keyspace, shard, nodes({2, 3, 4}));
+        row.set_parent(is_restored && shard == 1 ? 0 : parent.value);
+        editor.put(row);
+      }
+    });
+    f.show(f.map);
+    REQUIRE(f.sent<erase_shard>().size() == 1);
+    CHECK(f.sent<erase_shard>()[0].set_aside == is_restored);
+  }
+}
+
+TEST_CASE("a child does not prune while full disks leave it no majority with room") {
+  fixture f;
+  f.show_rows({split_row(10, 1)});
+  auto progress = prepared_progress();
+  progress.pruning = true;
+  f.deliver(progress, group_id{10});
+  CHECK(f.sent<shard_assignment>().at(0).may_prune);
+  health_changed health;
+  health.nodes[node_id{2}] = health.nodes[node_id{3}] = {true, false, disk_level::full};
+  f.deliver(health);
+  CHECK_FALSE(f.sent<shard_assignment>().at(0).may_prune);
+  health.nodes[node_id{3}].disk = disk_level::low;
+  f.deliver(health);
+  CHECK(f.sent<shard_assignment>().at(0).may_prune);
+}
+
 TEST_CASE("a parent without a reachable majority takes no turn") {
   fixture f;
   f.show_rows({split_row(1, 0, 10)});

@@ -3,6 +3,7 @@
 #include "runtime/placement/replica_pause.hpp"
 
 #include "runtime/placement/move_history.hpp"
+#include "runtime/shards/shard_room.hpp"
 
 #include <doctest/doctest.h>
 
@@ -127,6 +128,27 @@ TEST_CASE("a member that is needed again catches up with at most half of the res
   CHECK_FALSE(f.is_paused());
 }
 
+TEST_CASE("a replica resumes on a disk that has room again only if what it has missed fits, or its vote is "
+          "needed") {
+  full_node f;
+  f.report_bytes(n3, 5'000);
+  REQUIRE(f.is_paused());
+  f.report_bytes(n3, 9'000);
+  f.disk = {};
+  const auto report_room = [&](std::uint64_t free) {
+    f.peers.reports[n1] = std::make_shared<const node_report>(node_report{{}, {free}});
+  };
+  report_room(3'400);
+  CHECK(f.is_paused());
+  SUBCASE("it fits") {
+    report_room(3'500);
+  }
+  SUBCASE("it is needed") {
+    f.peers.nodes[n2] = {false};
+  }
+  CHECK_FALSE(f.is_paused());
+}
+
 TEST_CASE("writes that a replica has executed do not count as missed, however late the others report them") {
   full_node f;
   f.report_bytes(n3, 5'000);
@@ -158,6 +180,43 @@ TEST_CASE("each copy that fills its destination bars that node for longer") {
     now += bar;
     CHECK(history.expire(now) == time_point::max());
     CHECK(history.barred(group).empty());
+  }
+}
+
+TEST_CASE("sizes and members come from an epoch that the map has missed") {
+  // The map still shows the move from n2 and n4 to n1 and n3, which has happened.
+  const auto row = row_of({2, 4}, {1, 3});
+  const auto member_with = [](std::uint64_t bytes) {
+    return replica_report{replica_state::serving, epoch_id{2}, {n1, n3}, {bytes}};
+  };
+  full_node f{row};
+  f.report(n2, {replica_state::copying, epoch_id{1}, {}, {100}});
+  f.report(n3, member_with(5'000));
+  SUBCASE("the size of the shard") {
+    CHECK(shard_bytes(row, f.peers.reports) == 5'000);
+  }
+  SUBCASE("a member on a full disk is no failed copy") {
+    shard_view view;
+    view.map = std::make_shared<const shard_map>(
+        shard_map::of(1, {{{}, {std::make_shared<const shards::Shard>(row)}}}));
+    view.health[n1] = {true, false, disk_level::full};
+    view.reports = f.peers.reports;
+    move_history history;
+    history.observe(view, {});
+    CHECK(history.barred(group).empty());
+  }
+  SUBCASE("what a paused member has missed") {
+    constexpr node_id n5{5};
+    f.row = row_of({1, 2, 4}, {1, 3, 5});
+    const auto grow_to = [&](std::uint64_t bytes) {
+      for (const auto node : {n3, n5})
+        f.report(node, {replica_state::serving, epoch_id{2}, {n1, n3, n5}, {bytes}});
+    };
+    grow_to(5'000);
+    REQUIRE(f.is_paused());
+    grow_to(9'000);
+    f.peers.nodes[n5] = {false};
+    CHECK(f.is_paused());
   }
 }
 

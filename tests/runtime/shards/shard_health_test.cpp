@@ -68,6 +68,15 @@ TEST_CASE("a rollout waits for a joining node's vote, but not for a node that wi
   }
 }
 
+TEST_CASE("a node that the map still shows as receiving a shard is not waited for once it is a member") {
+  judged_map m;
+  REQUIRE(m.run(moving(*m.map, *m.row("users"), {1, 2, 4})) == errc::ok);
+  CHECK(m.shard().why == "copying to n4");
+  for (const std::uint32_t node : {1, 2, 4})
+    m.report(node, {serving, epoch_id{1}, {node_id{1}, node_id{2}, node_id{4}}});
+  CHECK(m.shard().why == "beginning a new epoch");
+}
+
 TEST_CASE("a shard is available if a majority can vote, and restorable unless it repairs itself") {
   struct example {
     std::vector<replica_state> states;

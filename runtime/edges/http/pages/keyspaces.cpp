@@ -137,6 +137,10 @@ nlohmann::ordered_json keyspace_json(const keyspace_entry& entry, const shard_vi
   if (const auto parents = std::ranges::count(view.map->parents(), described.name, &shards::Shard::keyspace);
       parents > 0)
     out["parents"] = parents;
+  for (const auto& parent : view.map->parents())
+    if (parent->keyspace() == described.name && !only)
+      out["ancestors"].push_back(
+          {{"group", parent->group()}, {"shard", parent->shard()}, {"shards", parent->shards()}});
   out["shards"] = std::move(list);
   add_identities(entry, out);
   return out;
