@@ -120,6 +120,7 @@ add_subdirectory(scenarios/actor_node)
 add_library(slow_reads MODULE preload/slow_reads.cpp)
 add_library(hung_writes MODULE preload/hung_writes.cpp)
 target_compile_options(hung_writes PRIVATE -fno-sanitize=all)
+add_library(refused_links MODULE preload/refused_links.cpp)
 add_library(shifted_clock MODULE preload/shifted_clock.cpp)
 # A sanitizer reads the clock before it is ready for instrumented code.
 target_compile_options(shifted_clock PRIVATE -fno-sanitize=all)

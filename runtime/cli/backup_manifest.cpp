@@ -59,12 +59,18 @@ backup_manifest manifest_of(const json& fields) {
                            : std::vector<std::uint32_t>(groups.size());
   if (parents.size() != groups.size())
     throw std::invalid_argument{R"(the fields "parents" and "groups" differ in length)"};
+  const auto descendants = fields.contains("descendants")
+                               ? manifest_field<std::vector<std::uint32_t>>(fields, "descendants")
+                               : std::vector<std::uint32_t>(groups.size(), 2);
+  if (descendants.size() != groups.size() || std::ranges::count(descendants, 0U) > 0)
+    throw std::invalid_argument{R"(the field "descendants" needs a positive number for each group)"};
   if (groups.size() != manifest.shards.size() || indices.size() != groups.size())
     throw std::invalid_argument{R"(the fields "files", "groups" and "indices" differ in length)"};
   for (std::size_t i = 0; i < groups.size(); ++i) {
     manifest.shards[i].group = groups[i];
     manifest.shards[i].index = indices[i];
     manifest.shards[i].parent = parents[i];
+    manifest.shards[i].descendants = descendants[i];
   }
   return manifest;
 }
@@ -134,7 +140,11 @@ std::string backup_manifest::text() const {
   if (!id.empty())
     fields["id"] = id;
   const auto has_parents = std::ranges::any_of(shards, [](const shard& one) { return one.parent != 0; });
+  const auto has_ancestors =
+      std::ranges::any_of(shards, [](const shard& one) { return one.shards_in_file() > 2; });
   for (const auto& one : shards) {
+    if (has_ancestors)
+      fields["descendants"].push_back(one.descendants);
     if (has_parents)
       fields["parents"].push_back(one.parent);
     fields["files"].push_back(one.file);

@@ -23,6 +23,11 @@ struct backup_manifest {
     std::uint32_t group = 0;  ///< 0 if unknown, and `index` is then too
     std::uint64_t index = 0;
     std::uint32_t parent = 0;  ///< see backups::cut_description::position; the sibling may list the same file
+    /// How many of the backup's shards descend from `parent`: over 2 if it is an earlier ancestor.
+    std::uint32_t descendants = 2;
+
+    /// How many of the backup's shards have their keys in the file.
+    [[nodiscard]] std::uint32_t shards_in_file() const { return parent != 0 ? descendants : 1; }
   };
 
   std::string keyspace;

@@ -48,7 +48,7 @@ void check_not_older(const backup_manifest& manifest, const backup_manifest& pre
     return;
   // A child is newer than its parent, whatever their indices.
   if (const auto& before = previous.shards[shard];
-      before.parent == now.parent ? before.index > now.index : now.parent != 0)
+      before.parent == now.parent ? before.index > now.index : now.shards_in_file() > before.shards_in_file())
     throw std::runtime_error{"shard " + std::to_string(shard) +
                              ": its replicas that respond are older than the backup in this directory"};
 }
@@ -108,13 +108,17 @@ void save_shard_by_shard(const common& settings, std::vector<node_report> nodes,
     auto& entry = draft.manifest.shards.emplace_back();
     entry.file = draft.file_of(shard);
     try {
-      if (const auto parent = sources.parent_in_use(shard);
-          parent != 0 && shard % 2 == 1 && draft.manifest.shards[shard - 1].parent == parent) {
-        entry = draft.manifest.shards[shard - 1];
+      const auto parent = sources.parent_in_use(shard);
+      if (const auto same = std::ranges::find(draft.manifest.shards, parent, &backup_manifest::shard::parent);
+          parent != 0 && same != draft.manifest.shards.end()) {
+        entry = *same;
       } else {
         auto summary = sources.save(shard, draft.directory / entry.file);
         entry.index = summary.at("index").get<std::uint64_t>();
         entry.parent = sources.parent_in_use(shard);
+        if (entry.parent != 0)
+          entry.descendants =
+              static_cast<std::uint32_t>(draft.keyspace.shards.size()) / sources.origin_of(shard).shards;
         summary["file"] = entry.file;
         draft.saved.push_back(std::move(summary));
       }

@@ -141,7 +141,8 @@ keyspace_info parse_keyspace(const nlohmann::json& keyspace) {
                     .shards = {},
                     .auto_shards = keyspace.value("auto_shards", false),
                     .split = split_in(keyspace),
-                    .node_cores = keyspace.value("node_cores", 0U)};
+                    .node_cores = keyspace.value("node_cores", 0U),
+                    .parents_kept_for = node_names_in(keyspace, "parents_kept_for")};
   for (const auto& shard : list_of(keyspace, "shards"))
     out.shards.push_back({.shard = shard.at("shard").get<std::uint32_t>(),
                           .members = node_names_in(shard, "members"),

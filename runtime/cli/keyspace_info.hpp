@@ -63,7 +63,8 @@ struct keyspace_info {
   std::vector<shard_info> shards;
   bool auto_shards = false;
   split_info split = {};
-  std::uint32_t node_cores = 0;  ///< of the smallest node; known only while a shard is busy
+  std::uint32_t node_cores = 0;                    ///< of the smallest node; known only while a shard is busy
+  std::vector<std::string> parents_kept_for = {};  ///< nodes that are down and have missed a split
 
   /// Whether all shards are available and placed, and all members on reachable nodes serve.
   [[nodiscard]] bool is_settled() const;

@@ -82,7 +82,7 @@ json verify_shard_file(const std::filesystem::path& path, std::uint32_t shard,
   const auto id = text_of(summary, "keyspace_id");
   const auto parent = backup.shards[shard].parent;
   const auto group = parent != 0 ? parent : backup.shards[shard].group;
-  const auto served = parent != 0 ? 2U : 1U;
+  const auto served = backup.shards[shard].shards_in_file();
   if (text_of(summary, "keyspace") != backup.keyspace ||
       text_of(summary, "shard") != std::to_string(shard / served) ||
       text_of(summary, "shards") != std::to_string(backup.shards.size() / served) ||
@@ -225,7 +225,7 @@ void replace_from_replicas(shard_replacer& cluster, shard_sources& sources,
       cluster.replace(shard, {}, replicas);
       continue;
     }
-    // One snapshot fills both children, so that they agree on their parent's last state.
+    // One snapshot fills all shards of an ancestor, so that they agree on its last state.
     if (saved_parent == 0 || saved_parent != sources.parent_in_use(shard)) {
       file = scratch.emplace().path() + "/shard-" + std::to_string(shard) + ".snapshot";
       sources.save(shard, file);

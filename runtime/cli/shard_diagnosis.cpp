@@ -56,7 +56,7 @@ public:
           warn("draining", name,
                name + " is being removed, once its shard replicas have moved" +
                    (std::ranges::any_of(nodes, has_parents)
-                        ? " and the old shards of a split are erased, 70 s after it"
+                        ? " and the old shards of a split are erased, 70 s after it or later"
                         : ""),
                "Wait for it, or keep the node with quorate member cancel-removal " + name + ".");
       }
@@ -103,6 +103,7 @@ public:
            "It repairs itself from another replica. Look for a nondeterministic state machine, a different "
            "build or a faulty disk.");
     }
+    check_stores(node);
     keyspace_.clear();
     if (node.view.contains("shard_capacity"))
       if (const auto why = text_of(node.view.at("shard_capacity"), "why"); !why.empty())
@@ -133,6 +134,23 @@ private:
 
   void warn(const char* check, const std::string& node, std::string message, std::string remedy) {
     findings_.push_back({check, node, std::move(message), std::move(remedy), true, keyspace_});
+  }
+
+  void check_stores(const node_report& node) {
+    std::map<std::string, std::pair<shard_numbers, std::string>>
+        failed;  // by keyspace, with one of the causes
+    for (const auto& one : list_of(node.view, "shard_failures")) {
+      auto& [shards, why] = failed[text_of(one, "keyspace")];
+      shards.push_back(one.value("shard", std::uint32_t{0}));
+      why = text_of(one, "why");
+    }
+    for (const auto& [keyspace, failure] : failed) {
+      keyspace_ = keyspace;
+      fail("shard_store", node.name(),
+           node.name() + " cannot open its replica of " + shards_text(failure.first, keyspace) + ": " +
+               failure.second,
+           "Remove that cause. The node keeps trying, and needs no restart.");
+    }
   }
 
   /// The members with their states. A node before version 0.3.0 reports none, so only reachability counts.

@@ -2,6 +2,7 @@
 #include "runtime/cli/shard_sources.hpp"
 
 #include "runtime/cli/keyspace_backup.hpp"
+#include "runtime/shards/shard_ancestry.hpp"
 
 #include <algorithm>
 #include <random>
@@ -36,6 +37,8 @@ keyspace_layout keyspace_layout::parse(const json& keyspace) {
          one.value("restoring", false), lost || one.value("restorable", !one.value("available", true)),
          one.value("parent", std::uint32_t{0})});
   }
+  for (const auto& one : list_of(keyspace, "ancestors"))
+    out.ancestors.push_back({one.value("group", 0U), one.value("shard", 0U), one.value("shards", 0U)});
   return out;
 }
 
@@ -94,18 +97,32 @@ std::uint32_t shard_sources::find_group(std::uint32_t shard) const {
   return group;
 }
 
+keyspace_layout::ancestor shard_sources::origin_of(std::uint32_t shard) const {
+  const auto count = static_cast<std::uint32_t>(groups_.size());
+  const keyspace_layout::ancestor own{groups_.at(shard), shard, count};
+  const keyspace_layout::ancestor parent{layout_.shards.at(shard).parent, shard / 2, count / 2};
+  if (!local_ || parent.group == 0)
+    return own;
+  std::vector line{own, parent};
+  for (const auto& one : layout_.ancestors)
+    if (one.shards < parent.shards && descends_from(count, one.shards) &&
+        ancestor_shard(shard, count, one.shards) == one.shard)
+      line.push_back(one);
+  std::ranges::stable_sort(line, std::greater{}, &keyspace_layout::ancestor::shards);
+  // A child that waits for its state may be listed as a member. One that has it has all that its ancestors had.
+  for (const auto& one : line)
+    if (const auto replicas = replicas_of(one.group); !replicas.empty() && replicas.front().applied > 0)
+      return one;
+  return replicas_of(parent.group).empty() ? own : parent;
+}
+
 std::uint32_t shard_sources::parent_in_use(std::uint32_t shard) const {
-  const auto parent = layout_.shards.at(shard).parent;
-  if (!local_ || parent == 0 || replicas_of(parent).empty())
-    return 0;
-  // A child that waits for its state may be listed as a member. One that has it has all that the parent had.
-  const auto own = replicas_of(groups_.at(shard));
-  return own.empty() || own.front().applied == 0 ? parent : 0;
+  const auto origin = origin_of(shard);
+  return origin.shards < groups_.size() ? origin.group : 0;
 }
 
 std::vector<shard_sources::source> shard_sources::of(std::uint32_t shard) const {
-  const auto parent = parent_in_use(shard);
-  return replicas_of(parent != 0 ? parent : groups_.at(shard));
+  return replicas_of(origin_of(shard).group);
 }
 
 std::vector<shard_sources::source> shard_sources::replicas_of(std::uint32_t group) const {
@@ -148,17 +165,16 @@ json shard_sources::download(const node_report& node, std::uint32_t shard, const
   auto from = endpoint_of(settings_, node);
   backup_file file{path};
   from.cancel_on(file.interrupt_descriptor());
-  const auto parent = parent_in_use(shard);
-  const auto query =
-      parameters({{"shard", std::to_string(parent != 0 ? shard / 2 : shard)},
-                  {"shards", std::to_string(parent != 0 ? groups_.size() / 2 : groups_.size())},
-                  {"consistency", local_ ? "local" : ""}});
+  const auto origin = origin_of(shard);
+  const auto query = parameters({{"shard", std::to_string(origin.shard)},
+                                 {"shards", std::to_string(origin.shards)},
+                                 {"consistency", local_ ? "local" : ""}});
   auto summary = download_snapshot(from, keyspace_path(name) + "/snapshot" + query, file);
   // An older node does not say which group it has sent. But a group that it has replaced does not come back.
   const auto sent = summary.contains("group")
                         ? summary["group"].get<std::uint32_t>()
                         : newest_group_in(parse_object(ask(from, {"GET", "/cluster"}).body), name, shard);
-  if (sent != (parent != 0 ? parent : groups_[shard]))
+  if (sent != origin.group)
     throw std::runtime_error{"the keyspace has been dropped or restored since this command began"};
   file.commit();
   return summary;

@@ -20,10 +20,18 @@ struct keyspace_layout {
     std::uint32_t parent = 0;  ///< the group from which a split has made it, or 0
   };
 
+  /// A shard that was split, and that the map still lists.
+  struct ancestor {
+    std::uint32_t group = 0;
+    std::uint32_t shard = 0;
+    std::uint32_t shards = 0;  ///< of the keyspace at its time
+  };
+
   keyspace_info info;
   std::string id;
   std::string restored_from;
   std::vector<shard> shards;
+  std::vector<ancestor> ancestors = {};  ///< empty from a node before version 0.6.0
 
   /// Reads the response to GET /keyspaces/NAME.
   [[nodiscard]] static keyspace_layout parse(const nlohmann::json& keyspace);
@@ -38,7 +46,7 @@ struct keyspace_layout {
 [[nodiscard]] std::uint64_t random_upload_id();
 
 /// The replicas of one keyspace. Invariant: it never returns a snapshot of another group than the layout's, or
-/// that group's parent.
+/// one of that group's ancestors.
 class shard_sources {
 public:
   struct source {
@@ -51,7 +59,9 @@ public:
 
   /// 0 if no replica was ever seen.
   [[nodiscard]] std::uint32_t group_of(std::uint32_t shard) const { return groups_.at(shard); }
-  /// With `local`, the shard's parent if only that has usable replicas. Otherwise 0.
+  /// With `local`, the nearest ancestor that has a usable replica if the shard itself has none. Otherwise the shard itself.
+  [[nodiscard]] keyspace_layout::ancestor origin_of(std::uint32_t shard) const;
+  /// The group of that ancestor, or 0 if it is the shard itself.
   [[nodiscard]] std::uint32_t parent_in_use(std::uint32_t shard) const;
   /// The usable replicas on nodes that respond, the most advanced first. They may be of `parent_in_use`.
   [[nodiscard]] std::vector<source> of(std::uint32_t shard) const;

@@ -39,6 +39,12 @@ void check_split(const keyspace_info& keyspace, std::vector<finding>& findings) 
   const auto report = [&](std::string message, std::string remedy) {
     findings.push_back({"shard_split", "", std::move(message), std::move(remedy), !split.blocked, name});
   };
+  for (const auto& node : keyspace.parents_kept_for)
+    findings.push_back(
+        {"shard_split", node,
+         node + " has missed a split of " + name + ", so the old shards are kept and take disk space",
+         "Start it, so that it catches up from them, or run quorate member remove " + node + ".", true,
+         name});
   const std::string unblock =
       std::ranges::all_of(keyspace.shards, &shard_info::available)
           ? "Make room or add nodes, and it continues by itself."

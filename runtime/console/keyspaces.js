@@ -226,10 +226,14 @@ function Totals({keyspace: {name, machine, shards}}) {
 }
 
 /** @param {{keyspace: Keyspace}} props */
-function SplitNote({keyspace: {split, split_refusal}}) {
+function SplitNote({keyspace: {split, split_refusal, parents_kept_for}}) {
   if (split)
     return html`<p data-split class=${split.blocked ? "bad" : "info"}>
       Splitting into ${plural(split.shards, "shard")}: ${split.why}
+    </p>`;
+  if (parents_kept_for && !split_refusal)
+    return html`<p data-split class="warn">
+      The old shards of a split are kept until you start or remove ${parents_kept_for.join(", ")}.
     </p>`;
   return split_refusal ? html`<p data-split class="warn">The last split was refused: ${split_refusal}</p>` : null;
 }

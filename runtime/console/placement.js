@@ -25,6 +25,7 @@
  * @property {boolean} [auto_shards]
  * @property {{shards: number, why: string, blocked: boolean}} [split]
  * @property {string} [split_refusal]
+ * @property {string[]} [parents_kept_for]
  * @property {Shard[]} shards
  */
 
