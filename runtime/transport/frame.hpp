@@ -23,6 +23,9 @@ enum operation : std::uint8_t {
   // Ours, which CAF never sees.
   piece = 0x40,  ///< of a long frame; `data` says how urgent it is, `flags` whether it is the last one
   taken = 0x41,  ///< the sender has all of the first `data` bytes of our pieces
+  checked_record = 0x42,  ///< no frame: the first byte of a record of `checksummed_stream`
+  join_query = 0x43,      ///< a `join_request`, instead of the dialler's handshake; `data` is its CRC-32C
+  join_reply = 0x44,      ///< its `join_response`; `data` is the status
 };
 inline constexpr std::uint8_t last_piece_flag = 1;
 inline constexpr std::uint8_t more_pieces_flag = 2;  ///< those of another frame wait already

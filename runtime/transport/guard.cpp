@@ -284,4 +284,21 @@ void transport_guard::complain(const std::string& address, const std::string& wh
   refusals_.add(address, why);
 }
 
+void transport_guard::report_mismatch(int socket) {
+  if (on_mismatch_)
+    on_mismatch_();
+  complain(address_behind(socket),
+           "its data does not match its checksum; check the network and the memory of both machines");
+}
+
+void transport_guard::submit_join(const guarded_scribe& scribe, join_request request) {
+  joins_(std::move(request), [self = shared_from_this(), handle = scribe.hdl()](join_response response) {
+    self->system_.middleman().backend().post([self, handle, response = std::move(response)] {
+      for (const auto& waiting : self->silent_)
+        if (waiting->hdl() == handle)
+          waiting->answer_join(response);
+    });
+  });
+}
+
 }  // namespace quorate

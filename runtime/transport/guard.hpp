@@ -7,6 +7,7 @@
 #include "runtime/sockets/byte_stream.hpp"
 #include "runtime/sockets/refusals.hpp"
 #include "runtime/transport/accounts.hpp"
+#include "runtime/transport/join_exchange.hpp"
 #include "runtime/transport/receive_budget.hpp"
 #include "runtime/transport/rules.hpp"
 
@@ -88,6 +89,11 @@ public:
   /// Raises `connections_max` to at least this. From one thread at a time.
   void allow_connections(std::size_t count);
 
+  /// `count` is called on CAF's network thread for each checksum mismatch. \pre there is no connection yet
+  void count_mismatches(std::function<void()> count) { on_mismatch_ = std::move(count); }
+  /// Without a handler, join requests are refused like any other frame that is no handshake. \pre nothing is published yet
+  void serve_joins(join_handler handler) { joins_ = std::move(handler); }
+
   /// Ends connections that have said nothing for too long. From any thread, now and then.
   void sweep();
 
@@ -105,6 +111,9 @@ private:
   [[nodiscard]] bool may_be(const std::string& node, std::string_view principal);
   void drop_silent(clock::time_point before);
   void complain(const std::string& address, const std::string& why);
+  void report_mismatch(int socket);
+  /// Passes the request to the handler, and its response to `scribe` if that is still connected by then.
+  void submit_join(const guarded_scribe& scribe, join_request request);
 
   /// Whoever speaks on a connection. Told to by any thread.
   struct speaker {
@@ -133,6 +142,8 @@ private:
   std::atomic<std::size_t> connections_max_;
   refusals refusals_;
   const stream_factory streams_;
+  std::function<void()> on_mismatch_;
+  join_handler joins_;
   std::list<scribe_handle> silent_;  ///< in the order of their arrival
   std::atomic<std::size_t> silent_count_{0};
   std::size_t admitted_ = 0;

@@ -3,6 +3,7 @@
 
 #include "actors/bytes.hpp"
 #include "runtime/sockets/read_ahead.hpp"
+#include "runtime/transport/checksummed_stream.hpp"
 #include "runtime/transport/wire_type_ids.hpp"
 
 #include <caf/actor_system.hpp>
@@ -50,10 +51,11 @@ time_point now() {
   return account_now();
 }
 
-std::unique_ptr<byte_stream> reading_ahead(std::unique_ptr<byte_stream> below) {
+std::unique_ptr<byte_stream> reading_ahead(std::unique_ptr<byte_stream> below,
+                                           std::function<void()> on_mismatch) {
   // Encrypted bytes come record by record.
   const auto takes_all = dynamic_cast<const plain_stream*>(below.get()) != nullptr;
-  return std::make_unique<read_ahead>(std::move(below), takes_all);
+  return std::make_unique<read_ahead>(with_checksums(std::move(below), std::move(on_mismatch)), takes_all);
 }
 
 }  // namespace
@@ -61,7 +63,9 @@ std::unique_ptr<byte_stream> reading_ahead(std::unique_ptr<byte_stream> below) {
 guarded_scribe::guarded_scribe(network::default_multiplexer& multiplexer, int socket,
                                std::shared_ptr<transport_guard> guard, stream_side side,
                                const stream_factory& streams)
-    : stream_scribe(multiplexer, socket, reading_ahead((streams ? streams : guard->streams_)(socket, side))),
+    : stream_scribe(multiplexer, socket,
+                    reading_ahead((streams ? streams : guard->streams_)(socket, side),
+                                  [guard, socket] { guard->report_mismatch(socket); })),
       guard_(std::move(guard)), side_(side),
       direct_(guard_->budget_), pieced_{incoming_frame{guard_->budget_}, incoming_frame{guard_->budget_}} {
   hdl_ = next_handle();
@@ -132,10 +136,12 @@ peer_standing guarded_scribe::standing() const {
 // --- what comes in -------------------------------------------------------------------------------
 
 bool guarded_scribe::consume_head(caf::execution_unit* context, std::string_view bytes) {
-  if (bytes.size() != frame_head_bytes)
+  if (bytes.size() != frame_head_bytes || asks_to_join_)
     return refuse("its frames are out of sequence");
   const auto head = read_frame_head(bytes);
-  if (const auto fault = fault_of(head, place()))
+  asks_to_join_ = head.operation == operation::join_query && place() == frame_place::first_of_dialler &&
+                  guard_->joins_ && head.payload_bytes > 0 && head.payload_bytes <= handshake_bytes_max;
+  if (const auto fault = asks_to_join_ ? std::nullopt : fault_of(head, place()))
     return refuse(*fault);
   switch (head.operation) {
   case operation::taken:
@@ -234,7 +240,7 @@ std::optional<std::string> guarded_scribe::fill(incoming_frame& frame, std::stri
 std::optional<std::string> guarded_scribe::decide(incoming_frame& frame) {
   if (!speaker_) {
     frame.what = incoming_frame::plan::pass;
-    return begin(frame.payload());
+    return asks_to_join_ ? std::nullopt : begin(frame.payload());
   }
   parties_.handshake = guard_->handshake_.load();
   exchange_type_ids(*frame.head(), frame.payload_bytes());
@@ -267,6 +273,8 @@ std::optional<std::string> guarded_scribe::begin(std::string_view handshake) {
 }
 
 bool guarded_scribe::finish(incoming_frame& frame, caf::execution_unit* context) {
+  if (asks_to_join_)
+    return finish_join(frame);
   if (frame.what == incoming_frame::plan::swallow) {
     frame.done();
     read_head();
@@ -282,6 +290,20 @@ bool guarded_scribe::finish(incoming_frame& frame, caf::execution_unit* context)
   if (!from.empty() && side_ == stream_side::accepted && detached())
     guard_->complain(from, "its handshake cannot be read");
   return ok;
+}
+
+bool guarded_scribe::finish_join(incoming_frame& frame) {
+  auto request = read_join_request(frame.payload(), frame.head()->data);
+  frame.done();
+  if (!request)
+    return refuse("its request to join cannot be read");
+  request->principal = bytes_->principal();
+  request->address = address();
+  // The response may take longer than CAF lets a connection be idle.
+  handshake_time_ = transport_guard::handshake_within;
+  read_head();
+  guard_->submit_join(*this, std::move(*request));
+  return true;
 }
 
 bool guarded_scribe::hand_over(incoming_frame& frame, caf::execution_unit* context) {
@@ -360,6 +382,13 @@ void guarded_scribe::flush() {
   }
   staged_.clear();
   publish_account();
+  pump();
+}
+
+void guarded_scribe::answer_join(const join_response& response) {
+  const auto frame = join_response_frame(response);
+  const auto* begin = reinterpret_cast<const caf::byte*>(frame.data());
+  queue_.push(urgency::now, {begin, begin + frame.size()});
   pump();
 }
 

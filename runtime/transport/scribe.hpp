@@ -45,6 +45,9 @@ public:
   void data_transferred(caf::execution_unit* context, std::size_t written, std::size_t remaining) override;
   void graceful_shutdown() override;
 
+  /// The other side closes the connection once it has the response.
+  void answer_join(const join_response& response);
+
   [[nodiscard]] std::string address() const;
   /// Ends the connection, as if the other side had.
   void end();
@@ -66,6 +69,7 @@ private:
   bool consume_piece(caf::execution_unit* context, std::string_view bytes);
   [[nodiscard]] std::optional<std::string> fill(incoming_frame& frame, std::string_view bytes);
   bool finish(incoming_frame& frame, caf::execution_unit* context);
+  bool finish_join(incoming_frame& frame);
   bool hand_over(incoming_frame& frame, caf::execution_unit* context);
   bool sign_of_life(caf::execution_unit* context);
   void read_on(std::size_t bytes);
@@ -93,6 +97,7 @@ private:
   caf::byte_buffer staged_;      ///< what CAF is writing
   send_queue queue_;
   std::size_t unwritten_ = 0;  ///< handed to the socket's writer, not yet taken by the system
+  bool asks_to_join_ = false;  ///< it has begun a join request, and may send nothing after that
   bool write_posted_ = false;
   bool writer_busy_ = false;  ///< the event loop waits until the socket takes more
   transport_guard::clock::time_point alive_{};

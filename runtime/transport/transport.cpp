@@ -50,6 +50,7 @@ transport::transport(caf::actor_system& system, transport_setup setup)
   shared_->guard = std::make_shared<transport_guard>(
       system, transport_side::node, connections_max(std::max(s.others.size(), 2 * limits::members_max)),
       s.log, s.streams);
+  shared_->guard->count_mismatches(s.on_checksum_mismatch);
   shared_->update_peers();  // no other thread has it yet
   shared_->handshake = system.spawn<own_peer_handshake_actor::stateful_impl<peer_handshake>>(shared_);
   shared_->vital.watch(caf::actor_cast<caf::strong_actor_ptr>(shared_->handshake), "peer handshake");
@@ -85,6 +86,10 @@ status transport::listen() {
 
 void transport::listen(listening_socket socket) {
   shared_->listener = std::move(socket);
+}
+
+void transport::serve_joins(join_handler handler) {
+  shared_->guard->serve_joins(std::move(handler));
 }
 
 status transport::start() {

@@ -10,6 +10,7 @@
 #include "runtime/sockets/listening_socket.hpp"
 #include "runtime/transport/accounts.hpp"
 #include "runtime/transport/connection_policy.hpp"
+#include "runtime/transport/join_exchange.hpp"
 #include "runtime/transport/messages.hpp"
 
 #include <caf/fwd.hpp>
@@ -74,6 +75,8 @@ struct transport_setup {
   bool opens_port = true;  ///< false: it accepts only on the sockets that it is given
   /// Optional: called on the event loop with each round of hellos, twice a second unless the loop is held up.
   std::function<void()> on_hello_round = {};
+  /// Optional: called on the event loop when a connection is closed because its data does not match its checksum.
+  std::function<void()> on_checksum_mismatch = {};
 };
 
 /// Keeps one connection to every other node and puts the actors of that node's roles into its `link`.
@@ -102,6 +105,8 @@ public:
   [[nodiscard]] status listen();
   /// Has one already, which listens.
   void listen(listening_socket socket);
+  /// Lets nodes that are not yet peers send requests to the peer port. \pre it does not accept yet
+  void serve_joins(join_handler handler);
   /// Begins to accept and to dial. Listens, where that has not been done.
   [[nodiscard]] status start();
   /// Begins to accept on a further socket.
