@@ -4,7 +4,10 @@
 #include "actors/bytes.hpp"
 #include "actors/crc32c.hpp"
 
+#include <sys/stat.h>
+
 #include <algorithm>
+#include <cerrno>
 #include <charconv>
 #include <set>
 
@@ -32,6 +35,12 @@ std::optional<std::uint64_t> number_of(std::string_view name) {
   return number;
 }
 
+/// A file that was deleted or cut while it was open must not be written again: the next start would not find its records.
+bool has_left_its_path(const segment_directory::file& file) {
+  const auto failed = segment_file::check_presence(file->outlined());
+  return failed && failed->code == errc::corrupt;
+}
+
 }  // namespace
 
 failure damaged_journal(const std::string& what) {
@@ -57,6 +66,8 @@ status segment_directory::read(database presence) {
   std::map<std::uint64_t, fs::path> segments;
   if (auto failed = read_names(segments))
     return failed;
+  if (struct ::stat facts{}; ::stat(path_.c_str(), &facts) == 0)
+    identity_ = {facts.st_dev, facts.st_ino};
   for (const auto& [name, path] : segments) {
     auto one = segment_file::open(disk_, path, presence == database::read_only);
     if (auto* failed = std::get_if<failure>(&one)) {
@@ -144,6 +155,15 @@ status segment_directory::read_newest(database presence) {
   return std::nullopt;
 }
 
+status segment_directory::check_presence() const {
+  struct ::stat facts {};
+  if (::stat(path_.c_str(), &facts) != 0 && errno != ENOENT && errno != ENOTDIR)
+    return durable_files::cannot(path_, "examined");
+  if (file_identity{facts.st_dev, facts.st_ino} != identity_)
+    return damaged_journal("its directory " + path_.string() + " was removed or replaced");
+  return std::nullopt;
+}
+
 status segment_directory::confirm() {
   for (const auto& path : leftovers_)
     if (auto failed = disk_.remove(path))
@@ -180,7 +200,16 @@ status segment_directory::begin_next(std::uint64_t first_seq, std::size_t bytes)
   return confirm();
 }
 
+status segment_directory::keep_spare(std::size_t bytes) {
+  auto taken = take_spare(std::max(bytes, sizes_.segment_bytes));
+  if (auto* failed = std::get_if<failure>(&taken))
+    return std::move(*failed);
+  spares_.push_back(std::move(std::get<file>(taken)));
+  return std::nullopt;
+}
+
 segment_file::opened segment_directory::take_spare(std::size_t bytes) {
+  std::erase_if(spares_, has_left_its_path);
   const auto fits =
       std::find_if(spares_.begin(), spares_.end(), [&](const file& f) { return f->size() >= bytes; });
   if (fits != spares_.end()) {
@@ -191,7 +220,7 @@ segment_file::opened segment_directory::take_spare(std::size_t bytes) {
   if (preparing_.valid()) {
     unhurried_ = {};
     auto prepared = preparing_.get();
-    if (auto* one = std::get_if<file>(&prepared)) {
+    if (auto* one = std::get_if<file>(&prepared); one != nullptr && !has_left_its_path(*one)) {
       if ((*one)->size() >= bytes)
         return prepared;
       spares_.push_back(std::move(*one));
@@ -226,12 +255,20 @@ status segment_directory::give_up_oldest() {
   auto oldest = std::move(files_.begin()->second);
   files_.erase(files_.begin());
   // A reader may still hold it; its blocks are freed with the last owner.
-  if (oldest.use_count() > 1 || spares_.size() >= sizes_.spares_max || oldest->size() != sizes_.segment_bytes)
+  if (oldest.use_count() > 1 || spares_.size() >= sizes_.spares_max ||
+      oldest->size() != sizes_.segment_bytes || has_left_its_path(oldest))
     return disk_.remove(oldest->path());
   if (auto failed = oldest->retire())
     return failed;
   spares_.push_back(std::move(oldest));
   return std::nullopt;
+}
+
+status segment_directory::discard_oldest() {
+  const auto oldest = files_.extract(files_.begin());
+  if (auto failed = disk_.remove(oldest.mapped()->path()))
+    return failed;
+  return disk_.sync_directory(path_);
 }
 
 std::uint64_t segment_directory::used_bytes() const {

@@ -61,6 +61,15 @@ public:
   /// The oldest file is wanted no more: it is a spare or goes, as soon as nobody reads it. \pre what was
   /// wanted of it stands in another one, durably, and that it was given up too
   [[nodiscard]] status give_up_oldest();
+  /// The same for a damaged file, which is removed durably: the next start would refuse it if it came back.
+  [[nodiscard]] status discard_oldest();
+  /// Makes sure that the next `begin_next` finds a file of `bytes`. A failure changes nothing.
+  [[nodiscard]] status keep_spare(std::size_t bytes);
+
+  /// Whether the path still leads to the directory that was read. Errors: corrupt, and io_failed if that is unknown.
+  [[nodiscard]] status check_presence() const;
+  /// Whether the next start would accept NEWEST. Errors: the same.
+  [[nodiscard]] status check_newest() { return read_newest(database::must_exist); }
 
 private:
   [[nodiscard]] status read_names(std::map<std::uint64_t, std::filesystem::path>& segments);
@@ -72,6 +81,7 @@ private:
   std::filesystem::path path_;
   tuning sizes_;
   durable_files disk_;
+  file_identity identity_;
   std::map<std::uint64_t, file> files_;  ///< by generation, the newest is written
   std::vector<file> spares_;
   std::future<segment_file::opened> preparing_;

@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <vector>
 
 namespace quorate {
@@ -95,10 +96,74 @@ std::uint32_t header_sum(std::string_view header) {
   return crc32c(header.substr(0, header_summed));
 }
 
+std::string header_of(const segment_file::generation& g, std::size_t file_bytes) {
+  std::string header;
+  put_little(header, header_magic, g.number, g.first_seq, std::uint64_t{file_bytes}, g.salt);
+  put_little(header, header_sum(header));
+  header.resize(segment_file::header_bytes, '\0');
+  return header;
+}
+
+failure damaged_segment(const std::filesystem::path& path, const std::string& what) {
+  return {errc::corrupt, "the journal's file " + path.string() + " is damaged: " + what};
+}
+
+/// Reads a file in aligned windows, as O_DIRECT requires.
+class uncached_reader {
+public:
+  uncached_reader(const durable_files& files, const segment_file::outline& file)
+      : files_(files), outline_(file), file_(files.open(file.path, O_RDONLY | O_NONBLOCK | O_DIRECT)) {}
+
+  /// Returns fewer bytes at the end of the file, or after a failure. They are valid until the next call.
+  [[nodiscard]] std::string_view read(std::size_t at, std::size_t bytes) {
+    if (at < begin_ || at + bytes > begin_ + window_.size())
+      fill(at, std::max(at + bytes, std::min(at + window_bytes, outline_.end)));
+    return window_.substr(std::min(at - begin_, window_.size()), bytes);
+  }
+  /// The errno value of the last failure, or 0.
+  [[nodiscard]] int error() const { return error_; }
+
+private:
+  static constexpr std::size_t block_bytes = 4096;
+  static constexpr std::size_t window_bytes = 256u << 10;
+
+  void fill(std::size_t from, std::size_t to) {
+    begin_ = from / block_bytes * block_bytes;
+    const auto size = (to - begin_ + block_bytes - 1) / block_bytes * block_bytes;
+    buffer_.resize(size + block_bytes);
+    void* start = buffer_.data();
+    auto room = buffer_.size();
+    auto* window = static_cast<char*>(std::align(block_bytes, size, start, room));
+    auto got = files_.calls().pread(file_.get(), window, size, begin_);
+    // Not every file system supports direct reads.
+    if (got < 0 && (errno == EINVAL || errno == EBADF)) {
+      file_ = files_.open(outline_.path, O_RDONLY | O_NONBLOCK);
+      got = file_.is_open() ? files_.calls().pread(file_.get(), window, size, begin_) : -1;
+    }
+    error_ = got < 0 ? errno : 0;
+    window_ = {window, got < 0 ? 0 : static_cast<std::size_t>(got)};
+  }
+
+  const durable_files& files_;
+  const segment_file::outline& outline_;
+  file_descriptor file_;
+  std::string buffer_;
+  std::string_view window_;
+  std::size_t begin_ = 0;
+  int error_ = 0;
+};
+
 }  // namespace
 
+segment_file::segment_file(const durable_files& files, std::filesystem::path path, file_descriptor file,
+                           std::size_t size)
+    : files_(files), path_(std::move(path)), file_(std::move(file)), size_(size) {
+  if (struct ::stat facts{}; ::fstat(file_.get(), &facts) == 0)
+    identity_ = {facts.st_dev, facts.st_ino};
+}
+
 failure segment_file::damaged(const std::string& what) const {
-  return {errc::corrupt, "the journal's file " + path_.string() + " is damaged: " + what};
+  return damaged_segment(path_, what);
 }
 
 segment_file::opened segment_file::prepare(const durable_files& files, const std::filesystem::path& path,
@@ -197,15 +262,8 @@ status segment_file::sync() {
 }
 
 status segment_file::begin(const generation& next) {
-  std::string header;
-  put_little(header, header_magic);
-  put_little(header, next.number);
-  put_little(header, next.first_seq);
-  put_little(header, std::uint64_t{size_});
-  put_little(header, next.salt);
+  const auto header = header_of(next, size_);
   last_sum_ = header_sum(header);
-  put_little(header, last_sum_);
-  header.resize(header_bytes, '\0');
   generation_ = next;
   end_ = header_bytes;
   if (auto failed = write(0, header))
@@ -284,6 +342,50 @@ segment_file::replay(std::uint64_t until, const std::function<bool(std::size_t, 
   const auto known = static_cast<std::size_t>(found.synced - generation_.first_seq);
   found.unsynced_at = known < places.size() ? places[known] : end_;
   return found;
+}
+
+status segment_file::check_presence(const outline& file) {
+  struct ::stat facts {};
+  if (::lstat(file.path.c_str(), &facts) != 0)
+    return errno == ENOENT || errno == ENOTDIR
+               ? failure{errc::corrupt, "the journal's file " + file.path.string() + " is missing"}
+               : durable_files::cannot(file.path, "examined");
+  if (file_identity{facts.st_dev, facts.st_ino} != file.identity)
+    return damaged_segment(file.path, "another file has taken its place");
+  if (static_cast<std::size_t>(facts.st_size) != file.size)
+    return damaged_segment(file.path, "it has " + std::to_string(facts.st_size) + " bytes instead of " +
+                                          std::to_string(file.size));
+  return std::nullopt;
+}
+
+status segment_file::verify(const durable_files& files, const outline& file, position& from,
+                            std::size_t bytes) {
+  uncached_reader reader{files, file};
+  const auto fault = [&](const std::string& part) {
+    const auto error = reader.error();
+    auto failed =
+        damaged_segment(file.path, part + " cannot be read" +
+                                       (error == 0 ? "" : ": " + std::generic_category().message(error)));
+    // File systems with checksums report damage with the last two.
+    if (error != 0 && error != EIO && error != EBADMSG && error != EUCLEAN)
+      failed.code = errc::io_failed;
+    return failed;
+  };
+  const auto until = std::min(file.end, from.at + bytes);
+  if (from.at == 0) {
+    const auto header = header_of(file.of, file.size);
+    if (reader.read(0, header_bytes) != header)
+      return fault("its header");
+    from = {header_bytes, file.of.first_seq, header_sum(header)};
+  }
+  while (from.at < until) {
+    const auto h = read_head(reader.read(from.at, record_head_bytes), file.of);
+    if (!h || h->seq != from.next_seq || h->previous_sum != from.last_sum ||
+        crc32c(reader.read(from.at + record_head_bytes, h->size), seed_of(file.of)) != h->body_sum)
+      return fault("the record at byte " + std::to_string(from.at));
+    from = {from.at + aligned(record_head_bytes + h->size), from.next_seq + 1, h->sum};
+  }
+  return std::nullopt;
 }
 
 status segment_file::write_again(std::size_t from) {

@@ -10,6 +10,9 @@
 
 namespace quorate {
 
+/// A file's device and inode.
+using file_identity = std::pair<std::uint64_t, std::uint64_t>;
+
 /// A preallocated file that is written from its beginning, once per generation, and used again when nothing
 /// in it is wanted any more.
 /// Invariant: every generation has a random salt, which nobody outside can guess: it marks all its records
@@ -80,12 +83,34 @@ public:
   /// sync. \pre replayed
   [[nodiscard]] status write_again(std::size_t from);
 
+  /// What the next start must find at a file's path. Any thread may check it while the file is written.
+  struct outline {
+    std::filesystem::path path;
+    file_identity identity;
+    generation of;
+    std::size_t size = 0;
+    std::size_t end = 0;
+  };
+  /// How far `verify` has come.
+  struct position {
+    std::size_t at = 0;
+    std::uint64_t next_seq = 0;
+    std::uint32_t last_sum = 0;
+  };
+  [[nodiscard]] outline outlined() const { return {path_, identity_, generation_, size_, end_}; }
+  /// Whether the path still leads to this file, with its size. Errors: corrupt, and io_failed if that is unknown.
+  [[nodiscard]] static status check_presence(const outline& file);
+  /// Verifies the header and the records from `from` on, until it has advanced by `bytes` or reached the end. It reads past
+  /// the page cache if the file system allows that. Errors: corrupt, and io_failed if that is unknown.
+  [[nodiscard]] static status verify(const durable_files& files, const outline& file, position& from,
+                                     std::size_t bytes);
+
   /// For live data that others count.
   std::uint64_t live_bytes = 0;
 
 private:
-  segment_file(const durable_files& files, std::filesystem::path path, file_descriptor file, std::size_t size)
-      : files_(files), path_(std::move(path)), file_(std::move(file)), size_(size) {}
+  segment_file(const durable_files& files, std::filesystem::path path, file_descriptor file,
+               std::size_t size);
   [[nodiscard]] status write(std::size_t at, std::string_view bytes) const {
     return files_.write(file_, path_, at, bytes);
   }
@@ -96,6 +121,7 @@ private:
   durable_files files_;
   std::filesystem::path path_;
   file_descriptor file_;
+  file_identity identity_;
   std::size_t size_;
   std::size_t end_ = header_bytes;
   generation generation_;

@@ -216,6 +216,7 @@ void segment_journal::encode_batch(const group_batch_id& id, std::string_view by
 }
 
 status segment_journal::commit(std::vector<journal_op> ops, bool sync) {
+  const std::lock_guard writing{writer_mutex_};
   if (failed_)
     return failed_;
   const auto erases = std::ranges::any_of(ops, &journal_op::erase);
@@ -345,7 +346,10 @@ status segment_journal::give_up_old(bool early) {
       return std::nullopt;
     if (early && oldest.live_bytes > size / 64 && !crowded())
       return std::nullopt;
-    if (auto failed = move_on(oldest))
+    auto data = live_data_of(oldest);
+    if (auto* failed = std::get_if<failure>(&data))
+      return std::move(*failed);
+    if (auto failed = move_on(oldest, std::get<live_data>(data)))
       return failed;
     if (auto failed = directory_.give_up_oldest())
       return failed;
@@ -353,13 +357,13 @@ status segment_journal::give_up_old(bool early) {
   return std::nullopt;
 }
 
-status segment_journal::move_on(const segment_file& oldest) {
-  std::vector<std::pair<std::string, stored_row>> rows;
+std::variant<segment_journal::live_data, failure>
+segment_journal::live_data_of(const segment_file& oldest) const {
+  live_data data;
+  auto& [rows, bodies, most] = data;
   for (const auto& [key, row] : index_.rows())
     if (row.home == &oldest)
       rows.emplace_back(key, row);
-  std::vector<std::pair<group_batch_id, std::string>> bodies;
-  std::size_t most = 16;
   for (const auto& [key, row] : rows)
     most += 9 + key.size() + row.value.size() + id_bytes;
   for (const auto& [id, b] : index_.batches()) {
@@ -371,6 +375,11 @@ status segment_journal::move_on(const segment_file& oldest) {
     most += 5 + id_bytes + b.size;
     bodies.emplace_back(id, std::move(std::get<std::string>(body)));
   }
+  return data;
+}
+
+status segment_journal::move_on(const segment_file& oldest, const live_data& data) {
+  const auto& [rows, bodies, most] = data;
   if (!head_->room_for(most))
     if (auto failed = next_segment(most))
       return failed;
@@ -381,7 +390,7 @@ status segment_journal::move_on(const segment_file& oldest) {
   put_little(buffer_, oldest_);
   for (const auto& [id, bytes] : bodies)
     encode_batch(id, bytes, index_.find_or_add(id).first);
-  for (auto& [key, row] : rows) {
+  for (const auto& [key, row] : rows) {
     put_row(buffer_, key, row.value, row.batch);
     index_.move_row(key, *head_);
   }
@@ -391,6 +400,83 @@ status segment_journal::move_on(const segment_file& oldest) {
 void segment_journal::count() {
   batches_count_.store(index_.batches().size(), std::memory_order_relaxed);
   disk_bytes_.store(directory_.bytes(), std::memory_order_relaxed);
+}
+
+// --- scrubbing -----------------------------------------------------------------------------------
+
+std::vector<segment_file::outline> segment_journal::outlines() const {
+  const std::lock_guard writing{writer_mutex_};
+  std::vector<segment_file::outline> all;
+  all.reserve(directory_.files().size());
+  for (const auto& [number, f] : directory_.files())
+    all.push_back(f->outlined());
+  return all;
+}
+
+std::uint64_t segment_journal::oldest_generation() const {
+  const std::lock_guard writing{writer_mutex_};
+  return directory_.files().begin()->first;
+}
+
+status segment_journal::check_directory() {
+  if (auto failed = directory_.check_presence())
+    return failed;
+  const std::lock_guard writing{writer_mutex_};
+  return directory_.check_newest();
+}
+
+status segment_journal::repair_directory() {
+  if (auto failed = directory_.check_presence())
+    return failed;
+  const std::lock_guard writing{writer_mutex_};
+  return failed_ ? failed_ : directory_.confirm();
+}
+
+std::variant<std::uint64_t, failure> segment_journal::check_batches(std::uint64_t generation) const {
+  std::vector<std::pair<group_batch_id, stored_batch>> batches;
+  {
+    const std::lock_guard writing{writer_mutex_};
+    for (const auto& [id, b] : index_.batches())
+      if (b.home && b.home->current().number == generation)
+        batches.emplace_back(id, b);
+  }
+  std::uint64_t bytes = 0;
+  for (const auto& [id, b] : batches) {
+    auto body = body_of(b, id);
+    if (auto* failed = std::get_if<failure>(&body))
+      return std::move(*failed);
+    bytes += b.size;
+  }
+  return bytes;
+}
+
+std::variant<std::uint64_t, failure> segment_journal::replace_oldest(const std::set<std::uint64_t>& damaged) {
+  const std::lock_guard writing{writer_mutex_};
+  if (failed_)
+    return *failed_;
+  const auto& oldest = *directory_.files().begin()->second;
+  const auto generation = oldest.current().number;
+  if (damaged.lower_bound(generation) == damaged.end())
+    return std::uint64_t{0};
+  auto found = live_data_of(oldest);
+  if (auto* failed = std::get_if<failure>(&found))
+    return std::move(*failed);
+  const auto& data = std::get<live_data>(found);
+  const auto most = data.record_bytes_max;
+  if (damaged.contains(head_->current().number) || !head_->room_for(most)) {
+    if (auto failed =
+            directory_.keep_spare(segment_file::header_bytes + segment_file::record_head_bytes + most))
+      return std::move(*failed);
+    failed_ = next_segment(most);
+  }
+  if (!failed_)
+    failed_ = move_on(oldest, data);
+  if (!failed_)
+    failed_ = damaged.contains(generation) ? directory_.discard_oldest() : directory_.give_up_oldest();
+  count();
+  if (failed_)
+    return *failed_;
+  return std::uint64_t{most};
 }
 
 // --- reading -------------------------------------------------------------------------------------

@@ -12,6 +12,7 @@
 #include <chrono>
 #include <map>
 #include <mutex>
+#include <set>
 #include <unordered_map>
 
 namespace quorate {
@@ -61,7 +62,33 @@ public:
     return {head_->path(), head_->end()};
   }
 
+  // For `journal_scrub`, from any thread. They wait for a commit in progress.
+
+  /// The files in use, the oldest first.
+  [[nodiscard]] std::vector<segment_file::outline> outlines() const;
+  [[nodiscard]] std::uint64_t oldest_generation() const;
+  /// See segment_file::verify. A failure means nothing if the file is no longer in use afterwards.
+  [[nodiscard]] status verify(const segment_file::outline& outline, segment_file::position& from,
+                              std::size_t bytes) const {
+    return segment_file::verify(directory_.disk(), outline, from, bytes);
+  }
+  /// Checks the directory and NEWEST. Errors: corrupt, and io_failed if that is unknown.
+  [[nodiscard]] status check_directory();
+  /// Writes NEWEST again, unless the directory itself is gone. A failure leaves the journal usable.
+  [[nodiscard]] status repair_directory();
+  /// Reads the live batches of one file, and returns their size.
+  [[nodiscard]] std::variant<std::uint64_t, failure> check_batches(std::uint64_t generation) const;
+  /// Moves the live data of the oldest file and gives that up, unless it is newer than all `damaged` generations. Returns
+  /// the bytes moved. Unreadable data or a lack of space leave the journal usable; a failed write counts like that of a commit.
+  [[nodiscard]] std::variant<std::uint64_t, failure> replace_oldest(const std::set<std::uint64_t>& damaged);
+
 private:
+  /// What has to be written again before a file is given up.
+  struct live_data {
+    std::vector<std::pair<std::string, segment_index::stored_row>> rows;
+    std::vector<std::pair<group_batch_id, std::string>> bodies;
+    std::size_t record_bytes_max = 16;
+  };
   using file = segment_directory::file;
   using stored_row = segment_index::stored_row;
   using stored_batch = segment_index::stored_batch;
@@ -84,7 +111,8 @@ private:
   /// `early`: before the newest file is full. Then only files with little live data go, since the rest may still be erased.
   [[nodiscard]] status give_up_old(bool early = false);
   [[nodiscard]] bool crowded() const;
-  [[nodiscard]] status move_on(const segment_file& oldest);
+  [[nodiscard]] std::variant<live_data, failure> live_data_of(const segment_file& oldest) const;
+  [[nodiscard]] status move_on(const segment_file& oldest, const live_data& data);
   [[nodiscard]] static std::variant<std::string, failure> body_of(const stored_batch& b,
                                                                   const group_batch_id& id);
   void count();
@@ -95,7 +123,8 @@ private:
   mutable std::mutex mutex_;
   segment_index index_;
 
-  // The writer's.
+  // The writer's. It holds this mutex throughout a commit, and takes it before the other.
+  mutable std::mutex writer_mutex_;
   segment_directory directory_;
   file head_;
   std::uint64_t next_seq_ = 1;
