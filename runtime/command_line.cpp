@@ -4,7 +4,7 @@
 #include "actors/wording.hpp"
 #include "runtime/http_client/address.hpp"
 #include "runtime/server/version_report.hpp"
-#include "runtime/sockets/ip_address.hpp"
+#include "runtime/spec/spec_check.hpp"
 
 #include <CLI/App.hpp>
 #include <CLI/Config.hpp>
@@ -137,6 +137,9 @@ void declare_options(CLI::App& app) {
   option("--join", "HOST:PORT",
          "Join a cluster through a member's HTTP address or URL instead of bootstrapping\n"
          "one; takes effect if the data directory is new; separate several with commas");
+  option("--join-token-file", "FILE",
+         "With users and plain HTTP, join with the administrator's token in FILE;\n"
+         "without it, the node joins through a member's peer port");
   option("--restore", "SOURCE",
          "Start a single-node cluster from a snapshot file, also of etcdctl, or from a\n"
          "target of quorate backup; the data directory must be new");
@@ -253,6 +256,7 @@ status read_origin(std::map<std::string, std::string>& values, options& out) {
   if (out.restore_paused && out.restore.empty() && out.restore_if_empty.empty())
     return wrong("--restore-paused needs --restore or --restore-if-empty");
   out.backup_key_file = values["--backup-key-file"];
+  out.join_token_file = values["--join-token-file"];
   if (const auto& text = values["--force-new-epoch-once"]; !text.empty()) {
     const auto colon = std::min(text.find(':'), text.size() - 1);
     const auto* end = text.data() + text.size();
@@ -316,25 +320,6 @@ std::variant<options, help_text, failure> parse_command_line(std::span<const cha
   }
   return out;
 }
-
-namespace {
-
-/// Whoever reaches a port must not be able to do everything by accident.
-status check_encryption(const cluster_spec& spec, const node_spec& node) {
-  if (spec.insecure)
-    return {};
-  const auto plain_http = !is_loopback(node.http_host) && (spec.tls.ca.empty() || !spec.tls.clients);
-  if (spec.users && (plain_http || is_restricted(spec, node)))
-    return failure{errc::bad_config,
-                   R"(cluster.access: "users" needs cluster.tls, or passwords would travel in the clear)"};
-  if (plain_http && !is_restricted(spec, node))
-    return failure{errc::bad_config,
-                   "cluster.insecure: " + node.name + " listens on " + node.http_host +
-                       " without cluster.tls for clients; set tls.clients = true or insecure = true"};
-  return check_etcd_encryption(spec, node);
-}
-
-}  // namespace
 
 status check_node(const cluster_spec& spec, std::string_view node) {
   if (const auto* found = spec.find(node); found != nullptr)

@@ -44,6 +44,7 @@ struct options {
   std::uint64_t forced_epoch = 0;
   bool restore_paused = false;
   bool only_checks = false;  ///< with `task::run`: --check-config; `node` and `data_dir` may then be empty
+  std::string join_token_file = {};
 };
 
 /// Asked for: to be printed on stdout, and nothing else to be done.

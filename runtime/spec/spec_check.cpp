@@ -109,7 +109,9 @@ caf::settings cluster_values(const cluster_spec& spec) {
         std::pair{"connections", limits.connections}, std::pair{"streams", limits.streams},
         std::pair{"log-entries", limits.log_entries}, std::pair{"log-bytes", limits.log_bytes}})
     set_value(section("limits"), key, value);
+  set_value(section("limits"), "move-bytes", limits.move_bytes);
   set_if_given(section("limits"), "disk-reserve", limits.disk_reserve);
+  set_if_given(section("limits"), "store-memory", limits.store_memory);
 
   const auto& tls = spec.tls;
   for (const auto& [key, file] :
@@ -133,30 +135,93 @@ caf::settings cluster_values(const cluster_spec& spec) {
   return out;
 }
 
+spec_result read_back(const cluster_spec& spec, const known_names& known) {
+  spec_text text;
+  set_value(text.values, "cluster", cluster_values(spec));
+  return spec_reader{text, known, "spec"}.run();
+}
+
+/// Replaces an invalid value with the default and a warning. Programs that run with 0.5.0 may have any value here.
+void tolerate_limit(std::uint64_t spec_limits::*limit, cluster_spec& spec) {
+  if (spec.limits.*limit == spec_limits{}.*limit)
+    return;
+  cluster_spec probe;
+  probe.name = "probe";
+  probe.nodes = {{.name = "n1", .host = "127.0.0.1", .port = 1, .http_host = "", .http_port = 2, .id = {}}};
+  probe.limits.*limit = spec.limits.*limit;
+  const known_names defaults{{probe.protocol}, {probe.balancer}, {probe.sync}, {probe.machine}, {}};
+  if (const auto result = read_back(probe, defaults); std::holds_alternative<failure>(result)) {
+    spec.warnings.push_back(std::get<failure>(result).message + "; using the default");
+    spec.limits.*limit = spec_limits{}.*limit;
+  }
+}
+
+// The next three functions take only the fields that the reader completes, respells or expands. They never take a
+// whole structure, because that would reset each field that `cluster_values` does not write.
+
+void take_completed(node_spec& node, node_spec& read) {
+  for (const auto text : {&node_spec::name, &node_spec::host, &node_spec::http_host, &node_spec::listen_host,
+                          &node_spec::etcd_host, &node_spec::zone})
+    node.*text = std::move(read.*text);
+  node.listen_port = read.listen_port;
+  node.id = read.id;
+  node.votes = read.votes;
+  node.founded_without = read.founded_without;
+}
+
+void take_completed(pool_spec& pool, pool_spec& read) {
+  pool.name = std::move(read.name);
+  pool.nodes = std::move(read.nodes);
+  pool.user = std::move(read.user);
+  pool.balancer = std::move(read.balancer);
+  pool.balancer_options = std::move(read.balancer_options);
+}
+
+void take_completed(cluster_spec& spec, cluster_spec& read) {
+  spec.protocol = std::move(read.protocol);
+  spec.balancer = std::move(read.balancer);
+  spec.sync = std::move(read.sync);
+  spec.machine = std::move(read.machine);
+  spec.protocol_options = std::move(read.protocol_options);
+  spec.balancer_options = std::move(read.balancer_options);
+  spec.sync_options = std::move(read.sync_options);
+  for (std::size_t i = 0; i < spec.nodes.size(); ++i)
+    take_completed(spec.nodes[i], read.nodes.at(i));
+  for (std::size_t i = 0; i < spec.pools.size(); ++i)
+    take_completed(spec.pools[i], read.pools.at(i));
+  spec.timeouts.replace_empty = read.timeouts.replace_empty;
+  spec.limits.link_bytes = read.limits.link_bytes;
+  spec.limits.log_bytes = read.limits.log_bytes;
+  spec.users = read.users;
+  spec.allowed_origins = std::move(read.allowed_origins);
+  spec.warnings.insert(spec.warnings.end(), read.warnings.begin(), read.warnings.end());
+}
+
 }  // namespace
 
 spec_result check_spec(cluster_spec spec, const known_names& known) {
-  spec_text text;
-  set_value(text.values, "cluster", cluster_values(spec));
-  auto result = spec_reader{text, known, "spec"}.run();
+  tolerate_limit(&spec_limits::move_bytes, spec);
+  tolerate_limit(&spec_limits::store_memory, spec);
+  auto result = read_back(spec, known);
   auto* read = std::get_if<cluster_spec>(&result);
   if (read == nullptr)
     return result;
-  spec.protocol = std::move(read->protocol);
-  spec.balancer = std::move(read->balancer);
-  spec.sync = std::move(read->sync);
-  spec.machine = std::move(read->machine);
-  spec.protocol_options = std::move(read->protocol_options);
-  spec.balancer_options = std::move(read->balancer_options);
-  spec.sync_options = std::move(read->sync_options);
-  spec.nodes = std::move(read->nodes);
-  spec.pools = std::move(read->pools);
-  spec.timeouts.replace_empty = read->timeouts.replace_empty;
-  spec.limits = read->limits;
-  spec.users = read->users;
-  spec.allowed_origins = std::move(read->allowed_origins);
-  spec.warnings.insert(spec.warnings.end(), read->warnings.begin(), read->warnings.end());
+  take_completed(spec, *read);
   return spec;
+}
+
+status check_encryption(const cluster_spec& spec, const node_spec& node) {
+  if (spec.insecure)
+    return {};
+  const auto plain_http = !is_loopback(node.http_host) && (spec.tls.ca.empty() || !spec.tls.clients);
+  if (spec.users && (plain_http || is_restricted(spec, node)))
+    return failure{errc::bad_config,
+                   R"(cluster.access: "users" needs cluster.tls, or passwords would travel in the clear)"};
+  if (plain_http && !is_restricted(spec, node))
+    return failure{errc::bad_config,
+                   "cluster.insecure: " + node.name + " listens on " + node.http_host +
+                       " without cluster.tls for clients; set tls.clients = true or insecure = true"};
+  return check_etcd_encryption(spec, node);
 }
 
 }  // namespace quorate
