@@ -2,6 +2,7 @@
 #include "runtime/recovery/join.hpp"
 
 #include "runtime/members/epoch_record.hpp"
+#include "runtime/recovery/join_access.hpp"
 #include "runtime/recovery/node_start.hpp"
 #include "runtime/sockets/ip_address.hpp"
 
@@ -16,11 +17,16 @@ member_to_ask members_to_ask(const join_setup& setup, node_logger& log) {
   for (std::string at; std::getline(list, at, ',');)
     host.others.push_back(at);
   host.cluster = setup.spec.name;
-  if (setup.tls && setup.spec.tls.clients)
-    host.streams = setup.tls->streams([&log, at = setup.member.empty() ? "a configured node" : setup.member](
+  stream_factory node_streams = plain_streams;
+  if (setup.tls)
+    node_streams = setup.tls->streams([&log, at = setup.member.empty() ? "a configured node" : setup.member](
                                           const std::string&, const std::string& why) {
       log.write(severity::warning, "node", "cannot verify the identity of " + at + ": " + why);
     });
+  if (setup.tls && setup.spec.tls.clients)
+    host.streams = std::move(node_streams);
+  else
+    host.streams.access = std::make_shared<join_access>(setup.spec, setup.token, std::move(node_streams));
   return host;
 }
 

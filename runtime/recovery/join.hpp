@@ -28,6 +28,7 @@ struct join_setup {
   std::function<void()> before_waiting = {};
   /// Optional: called before each pause. `for_bootstrap`: the node is empty, and has found no cluster to join.
   std::function<void(bool for_bootstrap, duration waited)> on_pause = {};
+  std::string token = {};  ///< an administrator's, for HTTP ports without TLS; may be empty
 };
 
 /// How the nodes in `setup.member` are reached.

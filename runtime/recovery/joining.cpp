@@ -5,6 +5,7 @@
 #include "runtime/encoding/hex.hpp"
 #include "runtime/http_client/connection.hpp"
 #include "runtime/observe/hexadecimal.hpp"
+#include "runtime/recovery/join_access.hpp"
 #include "runtime/recovery/peer_survey.hpp"
 #include "runtime/replica/forced_start.hpp"
 #include "runtime/sockets/ip_address.hpp"
@@ -43,9 +44,13 @@ answer ask(const member_to_ask& member, const http_client::request& request) {
   if (!place)
     return {0, {}, "it is not of the form host:port"};
   http_client::connection connection{{place->first, place->second}, member.streams};
-  const auto result = connection.send(
-      request,
-      {.connect = 2s, .deadline = std::chrono::steady_clock::now() + 3s, .body_bytes_max = answer_bytes_max});
+  const auto over_http = [&connection](const http_client::request& what) {
+    return connection.send(what, {.connect = 2s,
+                                  .deadline = std::chrono::steady_clock::now() + 3s,
+                                  .body_bytes_max = answer_bytes_max});
+  };
+  const auto& access = member.streams.access;
+  const auto result = access ? access->send(member.at, request, over_http) : over_http(request);
   if (const auto* failed = std::get_if<http_client::error>(&result))
     return {0, {}, failed->message, failed->cause == http_client::error::kind::tls};
   const auto& response = std::get<http_client::response>(result);
@@ -100,7 +105,7 @@ std::string wish_of(const member& self) {
 }
 
 /// A member can replace a disk only with one that has asked it, and any member may be told to. `view` is one's GET /cluster.
-void ask_other_members(const json& view, const stream_factory& streams, const member& self) {
+void ask_other_members(const json& view, const member_streams& streams, const member& self) {
   const auto up = voters_up_in(view);
   std::vector<std::future<void>> requests;
   for (const auto& voter : view.value("members", json::array()))
@@ -117,7 +122,10 @@ void ask_other_members(const json& view, const stream_factory& streams, const me
 
 std::optional<wire::Hello> fetch_welcome(const member_to_ask& member, disk_id disk) {
   const auto found = ask(member, {"GET", "/cluster/welcome?disk=" + hexadecimal(disk.value)});
-  return found.status == 200 ? read_welcome(found.text("welcome")) : std::nullopt;
+  auto welcome = found.status == 200 ? read_welcome(found.text("welcome")) : std::nullopt;
+  if (welcome && member.streams.access)
+    member.streams.access->learn(welcome->epoch());
+  return welcome;
 }
 
 std::optional<wire::Hello> fetch_own_welcome(const member_to_ask& member) {
@@ -226,7 +234,8 @@ std::variant<wire::Hello, failure> join_cluster(const member_to_ask& member, con
     if (!why.empty() && std::exchange(told[at], why) != why)
       tell("waiting to join: " + why);
   } while (wait(300ms));
-  return failure{errc::shutting_down, "stopped before this node joined the cluster"};
+  return failure{errc::shutting_down,
+                 "stopped before this node joined the cluster" + (told[at].empty() ? "" : ": " + told[at])};
 }
 
 }  // namespace quorate

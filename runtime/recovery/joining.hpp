@@ -14,10 +14,20 @@
 
 namespace quorate {
 
+class join_access;
+
+/// The streams of connections to the members' HTTP ports, and how a node gets past their access control.
+struct member_streams : stream_factory {
+  using stream_factory::stream_factory;
+  member_streams(stream_factory streams) : stream_factory(std::move(streams)) {}
+
+  std::shared_ptr<join_access> access;  ///< null: the node has no credentials beside its certificate
+};
+
 /// Where to ask: the member whose clients are served at `at`, "host:port".
 struct member_to_ask {
   std::string at;
-  stream_factory streams = plain_streams;  ///< as clients of that cluster speak
+  member_streams streams = plain_streams;  ///< as clients of that cluster speak
   std::vector<std::string> others = {};    ///< further nodes that can take the place of `at`
   std::string cluster = {};                ///< if set, `choose_member` ignores the nodes of other clusters
 };

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The start of a node from a config file.
 #include "runtime/recovery/founded_spec.hpp"
+#include "runtime/recovery/join_access.hpp"
 #include "runtime/recovery/node_return.hpp"
 #include "runtime/server/address_checks.hpp"
 #include "runtime/server/node_access.hpp"
@@ -62,6 +63,12 @@ status join_or_restore(booted_node& node, const start_mode::directory_context& c
                      [&](duration time) { return hooks.wait && hooks.wait(time); },
                      [&] { return replay_without_roles(node, setup, known); },
                      [&](member_to_ask later) { node.join_undecided = std::move(later); }};
+  if (auto failed = take_value(read_join_token(setup.join_token_file), joining.token)) {
+    // A member must restart even if the file was deleted after its join.
+    if (!founded)
+      return failed;
+    log.write(severity::warning, "node", failed->message);
+  }
   joining.facts.empty = !founded;
   joining.before_waiting = [&ports] { ports.wait_for_peers(); };
   joining.on_pause = hooks.awaits_peers;

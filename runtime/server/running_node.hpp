@@ -57,8 +57,9 @@ struct running_node_setup {
   bool restore_paused = false;  ///< a restore pauses the actors' timers and messages in group 0
   std::shared_ptr<const std::vector<pool_definition>> pools = {};  ///< may be null
   caf::actor_system* pool_system =
-      nullptr;                     ///< runs their instances, and outlives the node; null: one of its own
-  std::string pool_keyspace = {};  ///< the handle_options::keyspace of the instances
+      nullptr;                       ///< runs their instances, and outlives the node; null: one of its own
+  std::string pool_keyspace = {};    ///< the handle_options::keyspace of the instances
+  std::string join_token_file = {};  ///< has an administrator's token, for members' HTTP ports without TLS
 };
 
 /// What a node needs from its owner. The functions are called on any of the node's threads, so they must not stop or
