@@ -4,9 +4,10 @@
 #include "actors/access.hpp"
 #include "actors/ensure.hpp"
 #include "actors/wording.hpp"
-#include "runtime/command_line.hpp"
+#include "runtime/recovery/join_access.hpp"
 #include "runtime/server/address_checks.hpp"
 #include "runtime/server/node_boot.hpp"
+#include "runtime/server/node_restore.hpp"
 #include "runtime/server/node_tls.hpp"
 
 #include <algorithm>
@@ -59,7 +60,35 @@ status check_certificates(const cluster_spec& spec, const std::string& node, nod
   return std::nullopt;
 }
 
+status check_file_limit(const cluster_spec& spec, const std::string& name, bool is_etcd_mode) {
+  const auto serves_etcd = is_etcd_mode || std::ranges::any_of(spec.nodes, [&](const node_spec& node) {
+                             return node.etcd_port != 0 && (name.empty() || node.name == name);
+                           });
+  const auto budget =
+      file_budget::of(raise_file_limit(), spec, journal_sizes(spec).segment_bytes, serves_etcd);
+  const auto* failed = std::get_if<failure>(&budget);
+  return failed == nullptr ? status{} : failure{errc::bad_config, failed->message};
+}
+
 }  // namespace
+
+status check_start_options(const options& opts, const cluster_spec& spec, bool is_etcd_mode,
+                           node_logger& log) {
+  if (auto failed = check_file_limit(spec, opts.node, is_etcd_mode))
+    return failed;
+  if (const auto token = read_join_token(opts.join_token_file); std::holds_alternative<failure>(token))
+    log.write(severity::warning, "node", std::get<failure>(token).message);
+  const auto& source = opts.restore.empty() ? opts.restore_if_empty : opts.restore;
+  if (source.empty())
+    return std::nullopt;
+  if (auto failed = check_restore_syntax(source))
+    return failed;
+  auto failed = check_restore_access(source, opts.backup_key_file);
+  if (!failed || !opts.restore.empty())
+    return failed;
+  log.write(severity::warning, "node", "--restore-if-empty could not restore: " + failed->message);
+  return std::nullopt;
+}
 
 std::variant<std::string, failure> check_config(const cluster_spec& spec, const std::string& node,
                                                 const etcd_mode::settings* etcd, node_logger& log) {

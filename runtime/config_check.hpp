@@ -4,6 +4,7 @@
 #pragma once
 
 #include "etcd/node/etcd_check.hpp"
+#include "runtime/command_line.hpp"
 #include "runtime/log/node_logger.hpp"
 #include "runtime/spec/cluster_spec.hpp"
 
@@ -19,5 +20,11 @@ namespace quorate {
                                                               const std::string& node,
                                                               const etcd_mode::settings* etcd,
                                                               node_logger& log);
+
+/// Checks what a start needs beside the config file: the limit on open files, which it raises as a start does, and the
+/// backup and files that the options name. It sends no request. A fault that only a node with an empty directory would meet is a
+/// warning. Errors: bad_config.
+[[nodiscard]] status check_start_options(const options& opts, const cluster_spec& spec, bool is_etcd_mode,
+                                         node_logger& log);
 
 }  // namespace quorate

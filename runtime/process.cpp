@@ -315,7 +315,8 @@ int run(const options& opts, const cluster_spec& spec,
                            .backup_key_file = opts.backup_key_file,
                            .has_restarted = restarted,
                            .restore_paused = opts.restore_paused,
-                           .pools = process_pools()};
+                           .pools = process_pools(),
+                           .join_token_file = opts.join_token_file};
   if (const auto failed = read_forced_epoch(opts, setup))
     return fail(*failed);
   for (;;) {
@@ -366,6 +367,8 @@ int only_check(const options& opts, cluster_spec& spec, const etcd_mode::setting
   const auto warnings = callback_logger(log_level::warn, [](severity, const std::string& line) {
     std::fprintf(stderr, "warning: %s\n", line.substr(line.find(' ') + 1).c_str());
   });
+  if (const auto failed = check_start_options(opts, spec, etcd != nullptr, *warnings))
+    return fail(*failed);
   const auto result = check_config(spec, opts.node, etcd, *warnings);
   if (const auto* failed = std::get_if<failure>(&result))
     return fail(*failed);

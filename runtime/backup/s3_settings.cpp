@@ -210,6 +210,11 @@ std::shared_ptr<const http_client::client_tls> s3_tls_for(const http_client::add
       http_client::credentials{.ca = variable_or("AWS_CA_BUNDLE")});
 }
 
+void check_s3_url(const std::string& url) {
+  s3_settings ignored;
+  read_bucket_and_prefix(url, ignored);
+}
+
 s3_settings read_s3_settings(const std::string& url) {
   s3_settings out;
   read_bucket_and_prefix(url, out);

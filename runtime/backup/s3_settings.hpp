@@ -52,6 +52,9 @@ struct s3_settings {
 /// Null for plain HTTP. Throws std::invalid_argument if AWS_CA_BUNDLE is unusable.
 [[nodiscard]] std::shared_ptr<const http_client::client_tls> s3_tls_for(const http_client::address& server);
 
+/// Throws std::invalid_argument unless `url` has a valid bucket and prefix. \pre is_s3_url(url)
+void check_s3_url(const std::string& url);
+
 /// Takes credentials from variables, a web identity or a file, in this order. Sends no request. Throws std::invalid_argument.
 /// \pre is_s3_url(url)
 [[nodiscard]] s3_settings read_s3_settings(const std::string& url);

@@ -2,6 +2,8 @@
 #include "runtime/server/node_restore.hpp"
 
 #include "runtime/backup/cluster_snapshot.hpp"
+#include "runtime/backup/encryption.hpp"
+#include "runtime/backup/s3_settings.hpp"
 #include "runtime/server/node_modules.hpp"
 #include "runtime/server/restored_effects.hpp"
 #include "runtime/storage/durable_files.hpp"
@@ -76,6 +78,32 @@ status restore_from(const std::string& source, const booted_node& node, const ru
   };
   return restore_snapshot(node.storage, node.spec.name, source, read, known, *hooks.log, confirm, origin,
                           restored_effects({}, setup.restore_paused));
+}
+
+status check_restore_syntax(const std::string& source) try {
+  if (backups::is_s3_url(source))
+    backups::check_s3_url(source);
+  else if (std::error_code ignored;
+           source.find("://") != std::string::npos && !std::filesystem::exists(source, ignored))
+    return failure{errc::bad_config,
+                   "the source of a restore must be a file, a directory or s3://BUCKET/PREFIX"};
+  return std::nullopt;
+} catch (const std::exception& e) {
+  return failure{errc::bad_config, e.what()};
+}
+
+status check_restore_access(const std::string& source, const std::string& key_file) try {
+  std::error_code ignored;
+  if (backups::is_s3_url(source))
+    static_cast<void>(backups::read_s3_settings(source));
+  else if (!std::filesystem::exists(source, ignored))
+    return failure{errc::bad_config, source + " cannot be opened"};
+  // A single snapshot file needs no key.
+  if (!std::filesystem::is_regular_file(source, ignored))
+    static_cast<void>(backups::backup_key::read(key_file));
+  return std::nullopt;
+} catch (const std::exception& e) {
+  return failure{errc::bad_config, e.what()};
 }
 
 }  // namespace quorate

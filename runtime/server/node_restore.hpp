@@ -22,4 +22,9 @@ namespace quorate {
                                   const std::function<status()>& before_commit,
                                   const backup_format* other_format = nullptr);
 
+/// Fails with bad_config if `source` is a URL that no restore can use.
+[[nodiscard]] status check_restore_syntax(const std::string& source);
+/// Fails with bad_config if a local `source`, the settings for S3 or the key file are missing or invalid. Sends no request.
+[[nodiscard]] status check_restore_access(const std::string& source, const std::string& key_file);
+
 }  // namespace quorate

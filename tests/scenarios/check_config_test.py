@@ -87,6 +87,35 @@ class CheckConfig(unittest.TestCase):
             self.assert_fault(check(cluster, change=open_port), "n3 would serve the etcd API")
             self.assert_valid(check(cluster, "--node=n1", change=open_port), "no certificates")
 
+    def test_it_checks_the_source_of_a_restore(self):
+        with Cluster(tls=False) as cluster:
+            for option in "--restore", "--restore-if-empty":
+                self.assert_fault(check(cluster, option + "=s3://"), "s3://BUCKET/PREFIX")
+                self.assert_fault(check(cluster, option + "=ftp://host/backups"), "s3://BUCKET/PREFIX")
+                self.assert_valid(check(cluster, option + "=."), "no certificates")
+            self.assert_fault(check(cluster, "--restore=missing"), "missing cannot be opened")
+            self.assert_fault(check(cluster, "--restore=.", "--backup-key-file=no.key"), "no.key")
+            # A node with data starts with these.
+            for option in "--restore-if-empty=missing", "--join-token-file=missing":
+                result = check(cluster, option)
+                self.assertEqual(result.returncode, 0)
+                self.assertRegex(result.stderr, "^warning: .*missing")
+
+    def test_it_checks_the_limit_on_open_files_as_a_start_does(self):
+        with Cluster(tls=False) as cluster:
+            (cluster.path / "check.conf").write_text(cluster.config())
+
+            def run(limit, *options):
+                command = ["sh", "-c", f'ulimit {limit} 256 && exec "$@"', "sh",
+                           BUILD / "runtime/node_runtime", "--config-file=check.conf", "--node=n1",
+                           "--data-dir=new", *options]
+                return subprocess.run(command, cwd=cluster.path, capture_output=True, text=True,
+                                      timeout=TIMEOUT_SECONDS)
+
+            [refusal] = re.findall("only 256 open files.*", run("-n").stderr)
+            self.assert_fault(run("-n", "--check-config"), re.escape(refusal))
+            self.assert_valid(run("-Sn", "--check-config"), "no certificates")
+
     def test_it_checks_the_certificates_that_are_on_this_machine(self):
         with Cluster() as cluster:
             certs = cluster.path / "certs"
