@@ -61,8 +61,8 @@ void check_node_options(const node_options& options, const cluster_spec& spec) {
 /// The node opens its files again and again, and the program may change its working directory meanwhile.
 void make_paths_absolute(running_node_setup& setup) {
   auto& tls = setup.spec.tls;
-  for (auto* path : {&setup.data_dir, &setup.backup_key_file, &tls.ca, &tls.certificate, &tls.key, &tls.crl,
-                     &tls.users_ca})
+  for (auto* path : {&setup.data_dir, &setup.backup_key_file, &setup.join_token_file, &tls.ca,
+                     &tls.certificate, &tls.key, &tls.crl, &tls.users_ca})
     if (!path->empty())
       *path = std::filesystem::absolute(*path);
   if (!setup.restore.empty() && !backups::is_s3_url(setup.restore))
@@ -77,8 +77,12 @@ running_node_setup setup_of(const cluster_spec& given, const node_options& optio
                            .join = options.join,
                            .restore = options.restore,
                            .backup_key_file = options.backup_key_file,
-                           .restore_paused = options.restore_paused};
+                           .restore_paused = options.restore_paused,
+                           .join_token_file = options.join_token_file};
   check_node_options(options, setup.spec);
+  // node_runtime refuses this, but programs that run with 0.5.0 must still start.
+  if (const auto exposed = check_encryption(setup.spec, *setup.spec.find(setup.node)))
+    setup.spec.warnings.push_back(exposed->message);
   make_paths_absolute(setup);
   if (const auto failed = check_actors(actors))
     throw std::invalid_argument{failed->message};
@@ -176,9 +180,9 @@ embedded_node::embedded_node(cluster_program program, caf::actor_system& system,
     return;
   }
   if (failed->code == errc::shutting_down)
-    throw std::runtime_error{
-        "the cluster at " + options.join + " did not admit this node within join_timeout (" +
-        std::to_string(options.join_timeout.count()) + " ms); the node's log has the reason"};
+    throw std::runtime_error{"the cluster at " + options.join +
+                             " did not admit this node within join_timeout (" +
+                             std::to_string(options.join_timeout.count()) + " ms); " + failed->message};
   throw_node_failure(*failed);
 }
 
@@ -199,6 +203,12 @@ embedded_node::~embedded_node() {
   }
   check_may_block();
   guard_->cancel_stop();
+  duration delay{};
+  node_->with_node([&](const running_node& node) { delay = node.spec().observe.shutdown_delay; });
+  if (delay > duration{}) {
+    announce_stop();
+    std::this_thread::sleep_until(announced_at_.load() + delay);
+  }
   node_->with_node([](running_node& node) { node.drain_pools(); });
   disconnect();
 }
@@ -222,6 +232,8 @@ std::optional<std::string> embedded_node::fatal_error() const {
 void embedded_node::announce_stop() {
   check_may_block();
   node_->with_node(&running_node::announce_stop);
+  auto never = std::chrono::steady_clock::time_point::max();
+  announced_at_.compare_exchange_strong(never, std::chrono::steady_clock::now());
 }
 
 void embedded_node::reload_certificates() {

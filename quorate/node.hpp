@@ -27,6 +27,7 @@
 #include "runtime/recovery/offline.hpp"
 #include "runtime/spec/cluster_spec.hpp"
 
+#include <atomic>
 #include <chrono>
 #include <concepts>
 #include <filesystem>
@@ -82,6 +83,9 @@ struct node_options {
   std::filesystem::path backup_key_file = {};
   /// After `restore`, the actors' timers and messages outside keyspaces wait for `quorate actor resume`.
   bool restore_paused = false;
+  /// A file with an administrator's token, for joining a cluster with users and plain HTTP. Without it, the node joins
+  /// through a member's peer port.
+  std::filesystem::path join_token_file = {};
 };
 
 /// All functions except the destructor are thread-safe.
@@ -113,6 +117,7 @@ public:
                 const node_options& options, Parts... parts)
       : embedded_node(make_program(std::move(parts)...), system, load(config_file), options) {}
 
+  /// First calls `announce_stop` and waits for what is left of `cluster.observe.shutdown-delay` since its first call.
   /// Finishes the calls of pools within their `drain`, and hands singletons over. Then it
   /// fails the handles' open requests, hands leadership over, completes HTTP requests in flight, and waits for the
   /// node's threads. This takes up to about 5 s. To restart the node, construct another with the same options.
@@ -150,6 +155,9 @@ private:
 
   std::unique_ptr<host_process_guard> guard_;
   std::unique_ptr<supervised_node> node_;
+  /// When `announce_stop` was first called; `max` until then.
+  std::atomic<std::chrono::steady_clock::time_point> announced_at_{
+      std::chrono::steady_clock::time_point::max()};
 };
 
 }  // namespace quorate

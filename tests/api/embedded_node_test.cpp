@@ -484,6 +484,36 @@ struct blocker {
   void on(const Write&, quorate::state&) const { released.wait(); }
 };
 
+TEST_CASE("an embedded node applies store-memory and shutdown-delay") {
+  program p{1};
+  p.spec.limits.store_memory = 32u << 20;
+  p.spec.observe.shutdown_delay = 3s;
+  p.start(1);
+  REQUIRE(p.nodes[1]->wait_until_ready(60s));
+  CHECK(p.awaits("store-memory is 32 MiB"));
+  testing::http_client http{p.spec.nodes[0].http_port};
+  const auto status_of = [&](const char* path) {
+    return http.get(path).value_or(testing::http_reply{}).status;
+  };
+  const auto began = std::chrono::steady_clock::now();
+  auto stopped = std::async(std::launch::async, [&] { p.nodes[1].reset(); });
+  CHECK(testing::eventually([&] { return status_of("/readyz") == 503; }));
+  stopped.get();
+  CHECK((std::chrono::steady_clock::now() - began >= 3s));
+}
+
+TEST_CASE("an embedded node warns of an unencrypted port that node_runtime refuses") {
+  program p{1};
+  // The missing files end the start before it binds the port.
+  p.spec.tls = {.ca = p.directory / "ca",
+                .certificate = p.directory / "pem",
+                .key = p.directory / "key",
+                .clients = false};
+  p.spec.nodes[0].http_host = "0.0.0.0";
+  CHECK_THROWS(p.start(1));
+  CHECK(p.awaits("passwords would travel in the clear"));
+}
+
 TEST_CASE("a node is not ready while a command does not return") {
   program p{1};
   std::promise<void> release;
