@@ -3,6 +3,7 @@
 #pragma once
 
 #include "runtime/messages/local_messages.hpp"
+#include "runtime/observe/damage_board.hpp"
 #include "runtime/observe/shard_board.hpp"
 #include "runtime/observe/status_board.hpp"
 
@@ -60,10 +61,11 @@ struct page_facts {
   /// This node's clock minus the majority's, or minus the most distant member's if no majority agrees on the time.
   duration clock_offset{};
   bool has_agreed_clock = true;
-  bool has_wrong_clock = false;   ///< the offset is beyond the tolerance
-  std::uint64_t calendar_ms = 0;  ///< the time that the node uses; 0: the system's
-  std::string mode = "native";    ///< how the node was started
-  bool has_pools = false;         ///< set only for the console
+  bool has_wrong_clock = false;                     ///< the offset is beyond the tolerance
+  std::uint64_t calendar_ms = 0;                    ///< the time that the node uses; 0: the system's
+  std::string mode = "native";                      ///< how the node was started
+  bool has_pools = false;                           ///< set only for the console
+  std::shared_ptr<const damage_board> damage = {};  ///< null while the node waits for a cluster
 };
 
 /// Whether the node is about to vote, or has not executed its own admission yet.

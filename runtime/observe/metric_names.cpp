@@ -89,6 +89,9 @@ constexpr std::array names{
     metric_name{"journal_sync_seconds", histogram, "", "Disk sync latency of journal commits."},
     metric_name{"journal_written_bytes_total", counter, "", "Bytes written to the journal."},
     metric_name{"journal_disk_bytes", gauge, "", "Size of the journal files on disk."},
+    metric_name{"journal_damaged", gauge, "",
+                "1 while the journal has damage that would fail the node's next start."},
+    metric_name{"journal_repairs_total", counter, "", "Times the journal became intact again after damage."},
     metric_name{"state_flush_seconds", histogram, "", "Duration of state store flushes to disk."},
     metric_name{"rocksdb_memtable_bytes", gauge, "", "Memory used by RocksDB memtables."},
     metric_name{"rocksdb_block_cache_bytes", gauge, "", "Memory used by the RocksDB block cache."},
@@ -119,6 +122,8 @@ constexpr std::array names{
     metric_name{
         "peer_dropped_messages_total", counter, "peer",
         "Messages to the peer dropped because too many bytes were in flight (cluster.limits.link-bytes)."},
+    metric_name{"peer_checksum_failures_total", counter, "",
+                "Plain connections of the peer port closed because their data failed its checksum."},
     metric_name{"peer_sent_bytes_total", counter, "peer", "Bytes sent to the peer, excluding TLS overhead."},
     metric_name{"peer_received_bytes_total", counter, "peer",
                 "Bytes received from the peer, excluding TLS overhead."},

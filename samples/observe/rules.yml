@@ -92,6 +92,25 @@ groups:
     annotations:
       summary: "The state of {{ $labels.instance }} differed from that of the majority."
       runbook: docs/monitoring.md#quoratedivergence
+  - alert: QuorateJournalDamaged
+    expr: quorate_journal_damaged == 1
+    for: 5m
+    labels: {severity: critical}
+    annotations:
+      summary: "The journal of {{ $labels.instance }} is damaged, so its next start would fail."
+      runbook: docs/monitoring.md#quoratejournaldamaged
+  - alert: QuorateJournalRepaired
+    expr: increase(quorate_journal_repairs_total[1h]) > 0
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.instance }} has repaired missing or damaged files of its journal."
+      runbook: docs/monitoring.md#quoratejournalrepaired
+  - alert: QuorateChecksumFailures
+    expr: increase(quorate_peer_checksum_failures_total[1h]) > 0
+    labels: {severity: warning}
+    annotations:
+      summary: "Data was damaged on its way to {{ $labels.instance }}."
+      runbook: docs/monitoring.md#quoratechecksumfailures
   - alert: QuorateTwoHistories
     expr: max by (cluster) (quorate_other_histories) > 0
     for: 1m

@@ -25,6 +25,9 @@ tests:
   - {series: 'quorate_http_request_seconds_bucket{cluster="demo",instance="n1",page="GET /log",le="0.1024"}', values: '0x300'}
   - {series: 'quorate_http_request_seconds_bucket{cluster="demo",instance="n1",page="GET /log",le="+Inf"}', values: '0+100x300'}
   - {series: 'quorate_state_divergences_total{instance="n1"}', values: '3x300'}
+  - {series: 'quorate_journal_damaged{instance="n1"}', values: '0x237 1x3 0x60'}
+  - {series: 'quorate_journal_repairs_total{instance="n1"}', values: '3x300'}
+  - {series: 'quorate_peer_checksum_failures_total{instance="n1"}', values: '3x300'}
   - {series: 'quorate_other_histories{cluster="demo",instance="n1"}', values: '0x237 1x3 0x60'}
   - {series: 'quorate_clock_offset_seconds{instance="n1"}', values: '-60x300'}
   - {series: 'quorate_lag_seconds{cluster="demo",instance="n1"}', values: '3x300'}
@@ -66,6 +69,9 @@ tests:
   - {eval_time: 1h, alertname: QuorateNotReady, exp_alerts: []}
   - {eval_time: 1h, alertname: QuorateRestartsOften, exp_alerts: []}
   - {eval_time: 1h, alertname: QuorateDivergence, exp_alerts: []}
+  - {eval_time: 1h, alertname: QuorateJournalDamaged, exp_alerts: []}
+  - {eval_time: 1h, alertname: QuorateJournalRepaired, exp_alerts: []}
+  - {eval_time: 1h, alertname: QuorateChecksumFailures, exp_alerts: []}
   - {eval_time: 1h, alertname: QuorateTwoHistories, exp_alerts: []}
   - {eval_time: 1h, alertname: QuorateWrongClock, exp_alerts: []}
   - {eval_time: 1h, alertname: QuorateLagging, exp_alerts: []}
@@ -110,6 +116,9 @@ tests:
   - {series: 'quorate_commands_total{cluster="demo",instance="n2",edge="etcd",outcome="ok"}', values: '0+970x300'}
   - {series: 'quorate_commands_total{cluster="demo",instance="n2",edge="etcd",outcome="overloaded"}', values: '0+30x300'}
   - {series: 'quorate_state_divergences_total{instance="n1"}', values: '0x200 1x100'}
+  - {series: 'quorate_journal_damaged{instance="n1"}', values: '0x200 1x100'}
+  - {series: 'quorate_journal_repairs_total{instance="n1"}', values: '0x200 1x100'}
+  - {series: 'quorate_peer_checksum_failures_total{instance="n1"}', values: '0x200 1x100'}
   - {series: 'quorate_other_histories{cluster="demo",instance="n1"}', values: '0x200 1x100'}
   - {series: 'quorate_clock_offset_seconds{instance="n1"}', values: '-90x300'}
   - {series: 'quorate_lag_seconds{cluster="demo",instance="n1"}', values: '3x300'}
@@ -221,6 +230,21 @@ tests:
     exp_alerts:
     - exp_labels: {severity: critical, instance: n1}
       exp_annotations: {summary: "The state of n1 differed from that of the majority.", runbook: docs/monitoring.md#quoratedivergence}
+  - eval_time: 1h
+    alertname: QuorateJournalDamaged
+    exp_alerts:
+    - exp_labels: {severity: critical, instance: n1}
+      exp_annotations: {summary: "The journal of n1 is damaged, so its next start would fail.", runbook: docs/monitoring.md#quoratejournaldamaged}
+  - eval_time: 1h
+    alertname: QuorateJournalRepaired
+    exp_alerts:
+    - exp_labels: {severity: warning, instance: n1}
+      exp_annotations: {summary: "n1 has repaired missing or damaged files of its journal.", runbook: docs/monitoring.md#quoratejournalrepaired}
+  - eval_time: 1h
+    alertname: QuorateChecksumFailures
+    exp_alerts:
+    - exp_labels: {severity: warning, instance: n1}
+      exp_annotations: {summary: "Data was damaged on its way to n1.", runbook: docs/monitoring.md#quoratechecksumfailures}
   - eval_time: 1h
     alertname: QuorateTwoHistories
     exp_alerts:
