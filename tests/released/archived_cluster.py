@@ -38,7 +38,9 @@ class ArchivedCluster(Cluster):
     def __init__(self, build: Path, name: str, in_memory: bool = not FULL_RUN) -> None:
         """`in_memory` saves the wait for the disk: an archive unpacks to about 100 MB."""
         self.expected = json.loads((HERE / f"{name}.json").read_text(encoding="utf-8"))
-        self.program = build / self.expected.get("program", "runtime/node_runtime")
+        self.sample: str | None = self.expected.get("sample")
+        usual = f"samples/{self.sample}/{self.sample}" if self.sample else "runtime/node_runtime"
+        self.program = build / self.expected.get("program", usual)
         self.cli = build / "runtime/quorate"
         self.token: str | None = None
         self.members: list[str] = self.expected["members"]
@@ -88,6 +90,8 @@ class ArchivedCluster(Cluster):
 
     def launch(self, node: str, *options: str, **environment: str) -> subprocess.Popen[bytes]:
         command = [self.program, *self.arguments(node), "--data-dir", self.path / node]
+        if self.sample == "checkout":
+            command = [self.program, "node", self.config, node, self.path / node]
         (self.path / f"{node}.log").write_text("")
         self.running[node] = self.spawn(node, *command, *options,
                                         **self.expected.get("environment", {}) | environment)
@@ -146,8 +150,11 @@ class ArchivedCluster(Cluster):
 
     def request(self, node: str, path: str, method: str = "GET", body: str | None = None,
                 headers: dict[str, str] | None = None, port: str = "http", sha256: str | None = None,
-                as_json: bool = False, **_: object) -> list[Any]:
-        """Returns the status and the body: its digest with `sha256`, parsed if it is JSON, or Latin-1."""
+                as_json: bool = False, events: int = 0, **_: object) -> list[Any]:
+        """Returns the status and the body: its digest with `sha256`, parsed if it is JSON, or Latin-1.
+
+        With `events`, the body is the data of that many events of a stream.
+        """
         is_etcd = port == "etcd"
         address = self.etcd_address(node) if is_etcd else self.http_address(node)
         login = {"Authorization": ("" if is_etcd else "Bearer ") + self.token} if self.token else {}
@@ -155,6 +162,9 @@ class ArchivedCluster(Cluster):
         try:
             connection.request(method, path, body, login | (headers or {}))
             response = connection.getresponse()
+            if events and response.status == 200:
+                data = (line.removeprefix(b"data:") for line in response if line.startswith(b"data:"))
+                return [response.status, [json.loads(next(data)) for _ in range(events)]]
             if sha256:
                 return [response.status, hashlib.sha256(response.read()).hexdigest()]
             if as_json or "json" in response.getheader("Content-Type", ""):

@@ -24,6 +24,7 @@ from etcd_json import decoded, encoded, revision  # noqa: E402
 from etcd_mode import fingerprint  # noqa: E402
 
 FULL = os.environ.get("QUORATE_FULL") == "1"
+LAST_RELEASE = "0d2d66a"
 SINGLE_NODE = "22c6551/mencius-single"
 BOTH_FORMATS = (SINGLE_NODE, "4716c50/raft-killed")
 OTHER_USER = 54321
@@ -77,15 +78,26 @@ class ReleasedData(unittest.TestCase):
         else:
             self.assertEqual(found, expected, where)
 
-    def assert_contents(self, cluster: ArchivedCluster) -> None:
-        for node, request in itertools.product(cluster.members, cluster.expected["requests"]):
-            # An archived token expires.
-            if time.time() >= request.get("until", float("inf")):
-                continue
-            expected = [request["status"], request.get("sha256") or request["answer"]]
+    def assert_response(self, cluster: ArchivedCluster, node: str, request: dict[str, Any]) -> None:
+        """A request with `within` may take that many seconds to get its response, as a split must finish."""
+        # An archived token or run expires.
+        if time.time() >= request.get("until", float("inf")):
+            return
+        expected = [request["status"], request.get("sha256") or request["answer"]]
+        deadline = time.monotonic() + request.get("within", 0)
+        while True:
             # A value is served as bytes, but recorded as the JSON that it holds.
             found = cluster.request(node, as_json="/kv/" in request["path"], **request)
-            self.assert_includes(found, expected, f"{node} {request['path']} ")
+            try:
+                return self.assert_includes(found, expected, f"{node} {request['path']} ")
+            except AssertionError:
+                if time.monotonic() >= deadline:
+                    raise
+            time.sleep(0.1)
+
+    def assert_contents(self, cluster: ArchivedCluster) -> None:
+        for node, request in itertools.product(cluster.members, cluster.expected["requests"]):
+            self.assert_response(cluster, node, request)
 
     def assert_states_agree(self, cluster: ArchivedCluster) -> None:
         logs = []
@@ -121,6 +133,9 @@ class ReleasedData(unittest.TestCase):
     def assert_opens_whole(self, cluster: ArchivedCluster) -> None:
         cluster.open()
         self.assert_contents(cluster)
+        # These continue the work that the release has left open.
+        for request in cluster.expected.get("then", []):
+            self.assert_response(cluster, cluster.members[0], request)
         self.assert_states_agree(cluster)
         if cluster.expected.get("has_log", True):
             self.assert_appends_survive_a_crash(cluster)
@@ -187,6 +202,8 @@ class ReleasedData(unittest.TestCase):
             # These have tests of their own.
             if name in (EVENTS, RECOVERED):
                 return True
+            if name.startswith(LAST_RELEASE):
+                return False
             killed = name.replace("-stopped", "-killed")
             return name.endswith(("paxos-stopped", "raft-stopped")) and killed in names
 
