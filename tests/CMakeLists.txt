@@ -146,7 +146,7 @@ endif()
 
 # Every event in a cluster's life, with all features on.
 add_test(NAME lifecycle_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/lifecycle/run.py" "${PROJECT_BINARY_DIR}")
-foreach(release IN ITEMS 95101da 154213a 9d0d5fa)
+foreach(release IN ITEMS 0d2d66a 95101da 154213a 9d0d5fa)
   add_test(NAME upgrade_${release}_test
     COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/lifecycle/run.py" "${PROJECT_BINARY_DIR}" --from=${release})
 endforeach()

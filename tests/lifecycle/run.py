@@ -83,7 +83,7 @@ def main():
     parser.add_argument("--seed", type=int, help="repeat the run of this seed")
     parser.add_argument("--from", dest="release", metavar="COMMIT",
                         help="build this release, start on it, and first upgrade, roll back and upgrade "
-                             "again (95101da, 154213a or 9d0d5fa)")
+                             "again (0d2d66a, 95101da, 154213a or 9d0d5fa)")
     parser.add_argument("--from-build", metavar="BUILD_DIR", type=lambda path: Path(path).resolve(),
                         help="the same, starting on the programs of another build")
     arguments = parser.parse_intermixed_args()

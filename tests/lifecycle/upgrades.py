@@ -8,6 +8,8 @@ from bank_client import GROUP_0, REMINDED, Bank, Group, Worker
 from cluster import BUILD, Cluster, Node, wait_until
 from deployment import ACTOR_NODE, Deployment, level_of
 from etcd_mode import EtcdCluster
+from pools_rig import PoolCluster
+from split_workload import KEYSPACES, PRICE, SplitWorkload
 from workload import Client
 
 COUNTED_KEYS = 5_000  # A store keeps a count index from 4,096 keys on.
@@ -130,6 +132,82 @@ def upgrade_actor_events(earlier: Path) -> None:
         check_no_divergence(cluster)
 
 
+def upgrade_pools(earlier: Path) -> None:
+    """The earlier release's client calls a pool and a singleton throughout. No call runs twice."""
+    calls = ("client-work", "client-again", "client-write")
+    with PoolCluster(tls=False) as cluster:
+        cluster.start(program=earlier / ACTOR_NODE, POOLS="process")
+        client = cluster.spawn("client", earlier / ACTOR_NODE, POOLS="client", **cluster.client_environment())
+        cluster.wait_for_calls(*calls)
+        for node, build in rollout(cluster.nodes, earlier):
+            node.stop().start(program=build / ACTOR_NODE, POOLS="process").wait_until_ready()
+            wait_until(f"a write through {node.name}", lambda: cluster.write(node) == "ok")
+            cluster.wait_for_calls(*calls)
+        raise_level(cluster, earlier)
+        cluster.wait_for_calls(*calls)
+        cluster.stop_callers(client)
+        for node in cluster.nodes:
+            violations = cluster.history(node).violations()
+            assert not violations, violations
+        check_no_divergence(cluster)
+
+
+def upgrade_workflows_and_splits(earlier: Path) -> None:
+    """Runs stay open under load, and keyspaces double before, during and after the mixed versions."""
+    errands = "/workflows/errand"
+    counts = dict.fromkeys(KEYSPACES, 1)
+
+    def begin_split(*names: str) -> None:
+        for name in names:
+            counts[name] *= 2
+            result = cluster.cli("--timeout=60s", "keyspace", "split", name, f"--shards={counts[name]}")
+            assert result.returncode == 0, result.stderr
+
+    def finish_splits() -> None:
+        for name, count in counts.items():
+            cluster.nodes[0].wait_until_stable(name, lambda shards: len(shards) == count)
+        load.wait_for_progress()
+
+    def restart(node: Node, build: Path) -> None:
+        node.stop().start(program=build / ACTOR_NODE, WORKFLOWS="first")
+        wait_until("the node's shards", lambda: node.request("GET", "/readyz?shards").status == 200)
+        load.wait_for_progress()
+
+    with Cluster(tls=False) as cluster:
+        cluster.token = None
+        first, second, third = cluster.start(program=earlier / ACTOR_NODE, WORKFLOWS="first")
+        load = SplitWorkload(cluster)
+        load.fill()
+        # These wait for a signal and for a task through all steps.
+        for key in "signal", "task":
+            first.ok("POST", errands, {"trip": key, "quotes": 2})
+        first.ok("POST", errands + "/signals/Confirm", {"trip": "task"})
+        with load.serving("trip"):
+            with load.running():
+                begin_split(*KEYSPACES)
+                finish_splits()
+            for build, names in zip(rollout_builds(earlier), (list(KEYSPACES), ["users"], ["trips"])):
+                with load.running():
+                    restart(first, build)
+                    begin_split(*names)
+                    restart(second, build)
+                    finish_splits()
+                    restart(third, build)
+                load.check()
+            with load.running():
+                raise_level(cluster, earlier)
+                begin_split("users")
+                finish_splits()
+            load.check()
+        first.ok("POST", errands + "/signals/Confirm", {"trip": "signal"})
+        with load.serving("errand"):
+            for key in "signal", "task":
+                result = first.ok("GET", f"{errands}/result?key={key}&timeout_ms=60000").json()
+                assert result == {"status": "completed", "result": 2 * PRICE}, result
+        check_no_divergence(cluster)
+        assert not [path for node in cluster.nodes for path in node.directory.rglob("*diverged-*")]
+
+
 def upgrade_etcd_mode(earlier: Path) -> None:
     """No request fails at a running member, and the members keep their IDs."""
     def install(build: Path) -> None:
@@ -162,7 +240,8 @@ def upgrade_etcd_mode(earlier: Path) -> None:
 
 def upgrade_other_clusters(earlier: Path) -> None:
     """Runs the upgrades of those features that the earlier release has."""
-    for level, upgrade in ((6, upgrade_actor_effects), (7, upgrade_actor_events), (6, upgrade_etcd_mode)):
+    for level, upgrade in ((6, upgrade_actor_effects), (7, upgrade_actor_events), (8, upgrade_pools),
+                           (8, upgrade_workflows_and_splits), (6, upgrade_etcd_mode)):
         if level_of(earlier) < level:
             continue
         start = time.monotonic()
