@@ -145,7 +145,7 @@ class KubeletTest(unittest.TestCase):
 
     def test_the_earlier_chart_larger_claims_and_a_timed_out_restore(self) -> None:
         output("git", "-c", "safe.directory=*", "-C", ROOT, "archive", f"--output={Path.cwd()}/earlier.tar",
-               "95101da", "samples/cloud/chart", "samples/observe/rules.yml")
+               "0d2d66a", "samples/cloud/chart", "samples/observe/rules.yml")
         output("tar", "--extract", "--file=earlier.tar")
         with namespace("upgraded") as release:
             release.apply({"shutdownDelaySeconds": 0, "image.tag": VERSION},

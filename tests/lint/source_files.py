@@ -9,7 +9,7 @@ from pathlib import Path
 
 CONFIG = Path(__file__).resolve().parent
 ROOT = CONFIG.parents[1]
-LAST_RELEASE = "95101da"
+LAST_RELEASE = "0d2d66a"
 
 HEADER_SUFFIXES = (".hpp", ".h")
 SUFFIXES = {

@@ -122,7 +122,7 @@ if [[ ${QUORATE_FULL:-} == 1 ]]; then
 fi
 
 if [[ ${QUORATE_FULL:-} == 1 && -e $root/.git ]]; then
-  for release in 22c6551 4716c50 9d0d5fa 154213a 95101da; do
+  for release in 22c6551 4716c50 9d0d5fa 154213a 95101da 0d2d66a; do
     if git -C "$root" cat-file -e "$release^{commit}" 2>/dev/null; then
       build_release "$release"
     fi

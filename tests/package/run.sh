@@ -176,13 +176,15 @@ require fetched "FetchContent and the samples of earlier releases"
 "$work/fetched/compose" | grep "n1 is back and counts 31"
 "$work/fetched/cluster"
 
-for release in 95101da 154213a 9d0d5fa 4716c50 22c6551; do
+for release in 0d2d66a 95101da 154213a 9d0d5fa 4716c50 22c6551; do
   require "$release" "the samples of release $release"
   "$work/$release/samples/compose" | grep "n1 is back and counts 31"
   "$work/$release/samples/balancing"
   "$work/$release/samples/testing_kit/testing_kit"
   "$work/$release/outside/outside_test"
 done
+"$work/0d2d66a/samples/orders/orders_test"
+"$work/0d2d66a/samples/checkout/checkout_test"
 "$work/95101da/samples/orders/orders_test"
 "$work/95101da/samples/afternoon/plugins_test"
 "$work/154213a/samples/orders/orders_test"
