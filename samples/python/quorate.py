@@ -416,12 +416,14 @@ class _Store(abc.ABC):
         `watch_all` takes any.
         Each event comes once and in order, across node failures and moves; a very large revision comes in
         several parts. An outage is logged and waited out. Raises Refused if access is denied, the history is
-        compacted or the keyspace is dropped, and Unreachable if no node serves the watch in the first place.
+        compacted or begun again, or the keyspace is dropped, and Unreachable if no node serves the watch in
+        the first place.
         """
         if prefix and key is not None:
             raise ValueError("a watch takes a prefix or a key, not both")
         selection = f"prefix={_quote(prefix)}" if key is None else f"key={_quote(key)}"
         own = self._watcher()
+        resumed = start is None
         if start is None:
             with own:
                 if key is None:
@@ -433,7 +435,7 @@ class _Store(abc.ABC):
                         raise Refused(status, _error_in(status, content))
                     start = int(headers["X-Quorate-Revision"])
             start += 1
-        return own._follow(self._target(f"/watch?{selection}"), max(start, 1))
+        return own._follow(self._target(f"/watch?{selection}"), max(start, 1), resumed)
 
     def lock(self, name: str, ttl: float = 10.0, timeout: float | None = None,
              on_lost: Callable[[str], object] | None = None) -> Lock:
@@ -651,25 +653,29 @@ class Cluster(_Store):
     def _watcher(self) -> Cluster:
         return self._copy()
 
-    def _follow(self, path: str, start: int) -> Iterator[tuple[int, list[Any]]]:
+    def _follow(self, path: str, start: int, resumed: bool) -> Iterator[tuple[int, list[Any]]]:
+        """`resumed` says that the cluster has reported the revision before `start`."""
         delivered = (0, 0)  # A revision, and the number of its events that were yielded.
         served_at, warned = time.monotonic(), False
         while True:
             node, reason = self.nodes[self.at], "the stream ended"
             received = (0, 0)  # Likewise for this stream, which repeats a partly yielded revision.
+            # A node waits for a future `from`, but refuses an ID that its cluster has not reached.
+            fields = {"Last-Event-ID": str(start - 1)} if resumed else {}
             try:
-                with contextlib.closing(self._stream(f"{path}&from={start}")) as events:
+                with contextlib.closing(self._stream(f"{path}&from={start}", fields=fields)) as events:
                     for event in events:
                         data = _stream_data(event)
                         if data.get("events"):
-                            revision = data["revision"]
+                            revision, resumed = data["revision"], True
                             before = received[1] if received[0] == revision else 0
                             skipped = delivered[1] - before if delivered[0] == revision else 0
                             received = (revision, before + len(data["events"]))
                             if received > delivered:
                                 delivered = received
                                 yield revision, data["events"][skipped:]
-                        start = max(start, int(event.get("id") or 0) + 1)
+                        if event.get("id") and int(event["id"]) + 1 >= start:
+                            start, resumed = int(event["id"]) + 1, True
                         served_at, warned = time.monotonic(), False
             except _STREAM_FAILURES as failure:
                 reason = _tls_rejection(failure) or str(failure) or type(failure).__name__
