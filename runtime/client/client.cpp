@@ -190,9 +190,10 @@ std::uint64_t keyspace_client::follow(service_id service, std::optional<std::uin
 }
 
 std::uint64_t keyspace_client::follow_key(service_id service, std::uint64_t from, key_filter only,
-                                          client::follower told) const {
-  return client_->shared_->session.follow({.service = service, .from = from, .only_key = std::move(only)},
-                                          std::move(told), part_);
+                                          client::follower told, bool resumed) const {
+  return client_->shared_->session.follow(
+      {.service = service, .from = from, .only_key = std::move(only), .resumed = resumed}, std::move(told),
+      part_);
 }
 
 void keyspace_client::describe(std::function<void(const keyspace_description&)> done) const {

@@ -336,6 +336,7 @@ private:
                     .credits = s.begins->paced ? unacknowledged_max : 0,
                     .service = s.begins->service,
                     .only_new = s.begins->only_new,
+                    .resumed = s.begins->resumed,
                     .shards = s.shards,
                     .key = s.begins->only_key.key,
                     .only_key = s.begins->only_key});
@@ -348,8 +349,8 @@ private:
     auto todo = shared_.take_effects();
     for (const auto& order : todo.orders) {
       if (const auto* begin = std::get_if<feed_subscribe>(&order)) {
-        const client_streams::wish wanted{
-            begin->service, begin->from, begin->only_new, begin->credits > 0, {begin->key}};
+        const client_streams::wish wanted{begin->service,     begin->from,  begin->only_new,
+                                          begin->credits > 0, {begin->key}, begin->resumed};
         pass_to_source({.owner = begin->id, .begins = wanted, .shards = begin->shards}, now());
       } else {
         const auto& credit = std::get<feed_credit>(order);
@@ -468,7 +469,7 @@ private:
       if (services_[o.node])
         enqueue(services_[o.node],
                 client_follow{number_, o.id, static_cast<client_follow::step>(o.what), o.wanted.service,
-                              o.wanted.from, o.wanted.only_new, o.credits});
+                              o.wanted.from, o.wanted.only_new, o.credits, o.wanted.resumed});
     for (auto& refusal : todo.stalls) {
       if (refusal.empty())
         refusal = reached_ || hopeless().empty() ? "no node responds" : hopeless();

@@ -65,7 +65,9 @@ void client_streams::subscribe(token owner, stream& s, time_point now) {
   auto wanted = s.wanted;
   // The row that has come last comes again, and is dropped: where it is gone, the reader sees that something is missing.
   if (s.last)
-    wanted = {s.wanted.service, s.last->empty() ? 0 : feed_row{*s.last, {}}.position(), false};
+    wanted = {.service = s.wanted.service,
+              .from = s.last->empty() ? 0 : feed_row{*s.last, {}}.position(),
+              .resumed = !s.last->empty()};
   s.withheld = s.unacknowledged < credits ? 0 : credits;
   effects_.orders.push_back({s.node, order::kind::begin, s.id, wanted, credits - s.withheld});
 }

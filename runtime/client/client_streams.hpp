@@ -23,6 +23,7 @@ public:
     bool only_new = false;     ///< from the row on that is written next, whatever `from` says
     bool paced = false;        ///< the stream pauses while its owner is behind with `acknowledge`
     key_filter only_key = {};  ///< for shared_streams and client_keyspaces; this class ignores it
+    bool resumed = false;      ///< the cluster has reached the position before `from`; see feed_subscribe
   };
   /// What a node is to be told: see client_follow.
   struct order {

@@ -78,8 +78,9 @@ private:
   friend class kv_transport;
 
   /// Like `follow`, but may leave out the rows of other keys; see feed_row::follows_skipped.
-  std::uint64_t follow_key(service_id service, std::uint64_t from, key_filter only,
-                           client::follower told) const;
+  /// For `resumed`, see feed_subscribe.
+  std::uint64_t follow_key(service_id service, std::uint64_t from, key_filter only, client::follower told,
+                           bool resumed = false) const;
 
   client* client_;
   shard_selector part_;

@@ -264,7 +264,8 @@ kv_watch::kv_watch(const kv_transport& through, const kvs::msg::Range& range, ca
   // The first revision is the empty store.
   from = std::max<std::uint64_t>(from, 2);
   own->next = kvs::place{from, 0};
-  stream_ = through.follow(range, from, [own](const feed_part& part) { own->take(part); });
+  stream_ = through.follow(
+      range, from, [own](const feed_part& part) { own->take(part); }, range.revision() <= 0);
   // The node hides unreadable keys from the stream, which would leave a forbidden watch silent.
   if (!probes_first)
     through.query(probe, [watch = std::weak_ptr{own}](const client::answer& result) {

@@ -134,11 +134,11 @@ void kv_transport::query(const kvs::msg::Query& query, client::callback done) co
   });
 }
 
-std::uint64_t kv_transport::follow(const kvs::msg::Range& range, std::uint64_t from,
-                                   client::follower told) const {
+std::uint64_t kv_transport::follow(const kvs::msg::Range& range, std::uint64_t from, client::follower told,
+                                   bool resumed) const {
   auto only = range.range_end().empty() ? key_filter{range.key(), kvs::outline_of_changes} : key_filter{};
   if (!in_keyspace())
-    return place_.follow_key(key_value_service, from, only, std::move(told));
+    return place_.follow_key(key_value_service, from, only, std::move(told), resumed);
   const auto keyspace = place_.describe();
   if (const auto refusal = refuse_for_kv(place_, keyspace)) {
     told({{}, {}, refusal->code, refusal->body});

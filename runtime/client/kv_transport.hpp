@@ -24,8 +24,9 @@ public:
   [[nodiscard]] client::answer settle(const kvs::msg::Command& command) const;
   void query(const kvs::msg::Query& query, client::callback done) const;
   /// Follows the history of the shard that holds all of `range`. In a keyspace, it waits for the keyspace's
-  /// description. Returns 0 after `told` has got an error.
-  std::uint64_t follow(const kvs::msg::Range& range, std::uint64_t from, client::follower told) const;
+  /// description. Returns 0 after `told` has got an error. `resumed`: the cluster has reported the revision before `from`.
+  std::uint64_t follow(const kvs::msg::Range& range, std::uint64_t from, client::follower told,
+                       bool resumed = false) const;
   /// Returns cross_shard, with the remedy, if the range has keys in several shards.
   [[nodiscard]] status check_one_shard(const kvs::msg::Range& range) const;
   /// A cheap query for the newest revision. It stays within `range`, since the user may have no access outside it.

@@ -100,9 +100,10 @@ void client_service::open_stream(token id, request_guard& guard) {
   if (!guard.may_read_all(request.service))
     opened.redact = setup_.access->setup().redactor(request.service);
   enqueue(self_, feed, setup_.own,
-          feed_subscribe{
-              id, request.from, static_cast<std::size_t>(std::min(request.credits, stream_credits_max)),
-              request.service, request.only_new, sender_of(guard), opened.ranges, false, opened.client});
+          feed_subscribe{id, request.from,
+                         static_cast<std::size_t>(std::min(request.credits, stream_credits_max)),
+                         request.service, request.only_new, sender_of(guard), opened.ranges, request.resumed,
+                         opened.client});
 }
 
 void client_service::end_stream(token id, errc code, std::string why) {

@@ -108,6 +108,7 @@ struct client_follow {
   std::uint64_t from = 0;
   bool only_new = false;
   std::uint64_t credits = 0;  ///< bytes; of `more`: so many more
+  bool resumed = false;       ///< see feed_subscribe; releases up to 0.5 ignore it
 };
 
 /// client_service -> client.
@@ -188,9 +189,10 @@ bool inspect(Inspector& f, client_follow& x) {
     x.what = static_cast<client_follow::step>(step);
     return step <= static_cast<std::uint8_t>(client_follow::step::stop);
   };
-  return f.object(x).fields(f.field("client", x.client), f.field("id", x.id), f.field("what", get, set),
-                            f.field("service", x.service), f.field("from", x.from),
-                            f.field("only_new", x.only_new), f.field("credits", x.credits));
+  return inspect_extended(f, x, std::tuple{f.field("resumed", x.resumed)}, f.field("client", x.client),
+                          f.field("id", x.id), f.field("what", get, set), f.field("service", x.service),
+                          f.field("from", x.from), f.field("only_new", x.only_new),
+                          f.field("credits", x.credits));
 }
 template <class Inspector>
 bool inspect(Inspector& f, feed_row& x) {

@@ -152,6 +152,22 @@ TEST_CASE("what the service itself says ends a stream, and a stopped one gets no
   CHECK(streams.take().parts.empty());
 }
 
+TEST_CASE(
+    "a stream that has had a row says so to the next node, and one that waits for the future does not") {
+  client_streams streams{2, 50ms};
+  streams.connected(0, 0ns);
+  streams.connected(1, 0ns);
+  streams.begin(token{7}, {1, 5, false}, 0ns);
+  CHECK(!streams.take().orders.at(0).wanted.resumed);
+  streams.lost(0, 0ns);
+  const auto second = streams.take().orders.at(0);
+  CHECK(!second.wanted.resumed);
+  streams.on(1, {second.id, {row_at(5)}, errc::ok, {}}, 0ns);
+  streams.connected(0, 0ns);
+  streams.lost(1, 0ns);
+  CHECK(streams.take().orders.back().wanted.resumed);
+}
+
 TEST_CASE("a stream tries every node in turn, whether the others refuse or stay silent") {
   client_streams streams{3, 50ms};
   for (std::size_t node = 0; node < 3; ++node)
