@@ -2,6 +2,7 @@
 // The subcommands of `quorate actor` for timers, messages, dead letters and consumers.
 #include "runtime/cli/command.hpp"
 #include "runtime/cli/output.hpp"
+#include "runtime/cli/split_following.hpp"
 #include "runtime/cli/verbs.hpp"
 
 #include <nlohmann/json.hpp>
@@ -101,10 +102,9 @@ void note_keyspace_of(const std::string& name, endpoints& to, const common& sett
                (keyspace.empty() ? "outside keyspaces" : "in --keyspace=" + keyspace));
 }
 
-/// Reads the pages of one group after the other, up to --limit entries.
-int list_effects_in(const invocation& args, const std::string& list, std::span<const effect_column> columns) {
+/// Reads the pages of one group after the other, until it has more than --limit entries. A split begins it again.
+std::vector<nlohmann::json> read_effects(const invocation& args, endpoints& to, const std::string& list) {
   const auto settings = args.settings();
-  auto to = settings.cluster();
   const auto limit = args.number("--limit");
   const auto target = with_filters(args, "/actors/" + list);
   std::vector<nlohmann::json> entries;
@@ -122,9 +122,23 @@ int list_effects_in(const invocation& args, const std::string& list, std::span<c
         break;
       const auto next =
           with_parameter(with_parameter(target, "limit", "1000"), "from", text_of(page, "next"));
-      page = groups_in(ask(to, {"GET", group.scoped(next)}).body).at(0);
+      try {
+        page = groups_in(ask(to, {"GET", group.scoped(next)}).body).at(0);
+      } catch (const refused& e) {
+        if (e.shards.empty() || !settings.shard.empty())
+          throw;
+        return read_effects(args, to, list);
+      }
     }
   }
+  return entries;
+}
+
+int list_effects_in(const invocation& args, const std::string& list, std::span<const effect_column> columns) {
+  const auto settings = args.settings();
+  auto to = settings.cluster();
+  const auto limit = args.number("--limit");
+  auto entries = read_effects(args, to, list);
   // A message's actor is its target, which may run anywhere.
   if (entries.empty() && args.has("--actor") && list != "outbox")
     note_keyspace_of(args.text("--actor"), to, settings);
@@ -191,18 +205,24 @@ int run_list_consumers(const invocation& args) {
   return list_effects_in(args, "consumers", columns);
 }
 
-/// Repeats the request until the group is done, and returns the number of changed entries.
-std::uint64_t repair_group(endpoints& to, const common& group, const std::string& method,
-                           const std::string& target) {
-  std::uint64_t count = 0;
+/// Repeats the request until the group is done. Adds the number of changed entries to `count`.
+void add_repairs(endpoints& to, const common& group, const std::string& method, const std::string& target,
+                 std::uint64_t& count) {
   for (auto step = target;;) {
     const auto result = parse_object(ask(to, {method, group.scoped(step)}).body);
     count += result.value("count", std::uint64_t{0});
     if (!result.contains("next"))
-      return count;
+      return;
     step = with_parameter(with_parameter(target, "from", result["next"].dump()), "before",
                           result["before"].dump());
   }
+}
+
+std::uint64_t repair_group(endpoints& to, const common& group, const std::string& method,
+                           const std::string& target) {
+  std::uint64_t count = 0;
+  add_repairs(to, group, method, target, count);
+  return count;
 }
 
 /// The same for --shard, or else for each shard of the keyspace in which the backlog's field `needed`, if any, is not 0.
@@ -214,7 +234,8 @@ std::uint64_t repair_groups(const invocation& args, const std::string& method, c
   const auto groups = groups_in(ask(to, {"GET", settings.scoped("/actors/backlog")}).body);
   for (const auto& group : groups)
     if (needed.empty() || group.value(needed, std::uint64_t{0}) > 0)
-      count += repair_group(to, settings_for_group(settings, group, groups.size()), method, target);
+      follow_splits(settings_for_group(settings, group, groups.size()),
+                    [&](const common& shard) { add_repairs(to, shard, method, target, count); });
   return count;
 }
 

@@ -3,6 +3,8 @@
 
 #include "runtime/cli/output.hpp"
 #include "runtime/cli/server_events.hpp"
+#include "runtime/cli/split_following.hpp"
+#include "runtime/shards/shard_scope.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -115,39 +117,46 @@ void delete_prefix_in_group(const common& c, endpoints& to, const std::string& p
   }
 }
 
+/// Returns the keyspace's number of shards, or an empty string if the node is too old to tell it, or to split.
+std::string shard_count_of(common c, endpoints& to) {
+  c.shard.clear();
+  // This refusal describes the keyspace. GET /keyspaces/NAME would need the permission `observe`.
+  const auto response = to.ask({"GET", c.scoped("/watch")});
+  return error_code_of(response) == "cross_shard" ? text_of(parse_object(response.body), "shards") : "";
+}
+
 }  // namespace
 
 std::uint64_t delete_prefix(const common& c, const std::string& prefix) {
   auto to = c.cluster();
-  auto scope = c;
   std::uint64_t deleted = 0;
-  // A prefix with a tag names its shard. Any other read fails before the first deletion if a shard is down.
-  if (!c.keyspace.empty() && c.shard.empty()) {
-    const auto target = "/kv" + parameters({{"prefix", prefix}, {"limit", "1"}, {"keys_only", "true"}});
-    scope.shard = ask(to, {"GET", c.scoped(target)}).field("x-quorate-shard");
-    // A keyspace that was split reports its count when a shard is named without it. The shard is then looked up again,
-    // because the first one may have been from before the split.
-    auto probe = scope;
-    probe.shard = scope.shard.empty() ? "0" : scope.shard;
-    scope.shards = refused{to.ask({"GET", probe.scoped(target)})}.shards;
-    if (!scope.shards.empty())
-      scope.shard = ask(to, {"GET", c.scoped(target)}).field("x-quorate-shard");
-  }
-  if (c.keyspace.empty() || !scope.shard.empty()) {
-    delete_prefix_in_group(scope, to, prefix, deleted);
+  const auto delete_in = [&](const common& group) { delete_prefix_in_group(group, to, prefix, deleted); };
+  // The node finds the shard of a tag for each request.
+  if (c.keyspace.empty() || (c.shard.empty() && tag_of_prefix(prefix))) {
+    delete_in(c);
     return deleted;
   }
-  // Reading the number of shards would need the permission `observe`, so this goes on until one is refused.
-  for (std::uint32_t shard = 0;; ++shard) {
+  auto scope = c;
+  if (scope.shards.empty() || c.shard.empty())
+    scope.shards = shard_count_of(c, to);
+  // This fails before the first deletion if a shard is down, or if --shard refers to an outdated count.
+  ask(to, {"GET", c.scoped("/kv" + parameters({{"prefix", prefix}, {"limit", "1"}, {"keys_only", "true"}}))});
+  if (!c.shard.empty()) {
+    follow_splits(scope, delete_in);
+    return deleted;
+  }
+  // Without a count, this goes on until a shard is refused.
+  for (std::uint32_t shard = 0; std::to_string(shard) != scope.shards; ++shard) {
     scope.shard = std::to_string(shard);
     try {
-      delete_prefix_in_group(scope, to, prefix, deleted);
+      follow_splits(scope, delete_in);
     } catch (const refused& e) {
-      if (shard == 0 || e.error != "bad_parameter")
+      if (shard == 0 || e.error != "bad_parameter" || !scope.shards.empty())
         throw;
-      return deleted;
+      break;
     }
   }
+  return deleted;
 }
 
 /// What the key-value store keeps of its past; changed first, where something is given.

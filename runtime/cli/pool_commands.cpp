@@ -2,6 +2,7 @@
 // The subcommands for pools and singletons.
 #include "runtime/cli/command.hpp"
 #include "runtime/cli/output.hpp"
+#include "runtime/cli/split_following.hpp"
 #include "runtime/cli/verbs.hpp"
 
 #include <nlohmann/json.hpp>
@@ -73,18 +74,23 @@ int run_reset_fences(const invocation& args) {
   auto settings = args.settings();
   auto to = settings.cluster();
   const auto target = "/pools/" + args.segment("singleton") + "/fences";
-  std::vector<std::string> shards{settings.shard};
-  if (!settings.keyspace.empty() && settings.shard.empty()) {
-    shards.clear();
+  std::vector<std::string> shards;
+  if (!settings.keyspace.empty()) {
+    // This fails if --shard refers to an outdated count.
     const auto backlog = parse_object(ask(to, {"GET", settings.scoped("/actors/backlog")}).body);
     for (const auto& group : list_of(backlog, "shards"))
       shards.push_back(group.at("shard").dump());
-    settings.shards = std::to_string(shards.size());
+    if (settings.shard.empty())
+      settings.shards = std::to_string(shards.size());
+  } else {
+    shards.emplace_back();
   }
   std::uint64_t count = 0;
   for (const auto& shard : shards) {
     settings.shard = shard;
-    count += parse_object(ask(to, {"DELETE", settings.scoped(target)}).body).value("count", std::uint64_t{0});
+    follow_splits(settings, [&](const common& group) {
+      count += parse_object(ask(to, {"DELETE", group.scoped(target)}).body).value("count", std::uint64_t{0});
+    });
   }
   if (count == 0)
     print_note("no actor has a fence of this singleton; check its name and --keyspace");
