@@ -114,6 +114,10 @@ constexpr std::array translations{
     stored_text{errc::precondition_failed, "The store's clock stands at {} ms.",
                 "The lease clock is at {} ms."},
     // Reconfiguration
+    stored_text{errc::address_in_use, "{} is {}'s address",
+                "{} is the address of the node {}. If that node is gone for good, remove it first with "
+                "quorate member remove NAME --force, or start this node under its name and run "
+                "quorate member replace NAME."},
     stored_text{errc::not_spoken, "{} speaks level {} at the most: update it first",
                 "{} supports only feature level {}: upgrade it first"},
     stored_text{errc::not_spoken, "{} runs a program that does not know {}: update it first",

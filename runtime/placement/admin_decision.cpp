@@ -318,6 +318,10 @@ private:
     why += able < keyspace.replicas() ? "; add nodes, or use fewer replicas"
            : limited                  ? "; give them more, add nodes, or use fewer shards"
                                       : "; add nodes, or use fewer shards";
+    if (!lead.empty())
+      why +=
+          ". If the node is gone for good, quorate member remove --force (force=true over HTTP) removes it "
+          "at once, and its shards have one replica less until a node is added";
     return {failure{errc::too_few_nodes, std::move(why)}, settling(true), true};
   }
 

@@ -3,7 +3,7 @@
 import unittest
 
 from cli_support import quorate
-from cluster import Cluster, wait_until
+from cluster import TIMEOUT_SECONDS, Cluster, wait_until
 from etcd_mode import EtcdCluster
 
 
@@ -35,6 +35,27 @@ class Advice(unittest.TestCase):
             wait_until("the loss", lambda: not first.ok("GET", "/cluster").json()["majority"])
             self.assert_ends(cluster.cli("--json", "member", "replace", "n2", "--wait=8s"), 4,
                              "still waiting.*no majority.*\\n.*continues.*no majority.*--force-new-epoch")
+
+    def test_the_successor_of_a_dead_node_is_told_how_to_get_its_address(self):
+        with Cluster(tls=False) as cluster:
+            first, _, dead = cluster.start()
+            self.assertEqual(cluster.cli("keyspace", "create", "k", "--shards=1", "--wait=60s").returncode, 0)
+            dead.wipe().name = "n4"
+            self.assertEqual(dead.start(f"--join={first.address}").process.wait(TIMEOUT_SECONDS), 2)
+            self.assertRegex(dead.log(), "address of the node n3.*member remove NAME --force.*member replace")
+            removal = ("--timeout=60s", "member", "remove", "n3")
+            self.assert_ends(cluster.cli(*removal), 1, "member remove --force")
+            self.assertEqual(cluster.cli(*removal, "--force").returncode, 0)
+            dead.start(f"--join={first.address}").wait_until_ready()
+
+    def test_the_words_that_released_commands_reword_stay(self):
+        with Cluster(1, tls=False) as cluster:
+            [node] = cluster.start()
+            self.assertEqual(cluster.cli("keyspace", "create", "k", "--replicas=1", "--shards=2",
+                                         "--wait=60s").returncode, 0)
+            for path, words in (("none/kv/a", "Create it with PUT"), ("k/watch", "key=KEY"),
+                                ("k/history", "shard="), ("k/kv/%7B%7Dx?shard=1", "omit shard=")):
+                self.assertIn(words, node.request("GET", "/keyspaces/" + path).json()["message"])
 
     def test_doctor_names_the_commands_of_etcd_mode(self):
         with EtcdCluster(http=True) as cluster:
