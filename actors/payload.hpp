@@ -19,6 +19,19 @@ public:
   /// Bytes that belong to something larger, which lives as long as they do. \pre not null.
   explicit payload(std::shared_ptr<const std::string> bytes) : owner_(std::move(bytes)), view_(*owner_) {}
 
+  /// Returns bytes with a value attached, which all copies and slices share. It is neither compared nor serialized.
+  template <class Note>
+  [[nodiscard]] static payload with_note(std::string bytes, Note note) {
+    return payload{std::shared_ptr<const std::string>{new std::string{std::move(bytes)},
+                                                      noting_deleter<Note>{std::move(note)}}};
+  }
+  /// Returns null unless a value of this type is attached.
+  template <class Note>
+  [[nodiscard]] const Note* note() const {
+    const auto* deleter = std::get_deleter<noting_deleter<Note>>(owner_);
+    return deleter != nullptr ? &deleter->note : nullptr;
+  }
+
   [[nodiscard]] std::string_view view() const { return view_; }
   [[nodiscard]] std::size_t size() const { return view_.size(); }
   [[nodiscard]] bool empty() const { return view_.empty(); }
@@ -34,6 +47,13 @@ public:
   friend bool operator==(const payload& a, const payload& b) { return a.view_ == b.view_; }
 
 private:
+  /// Keeps a note in the owner's control block, so that payloads without one pay nothing.
+  template <class Note>
+  struct noting_deleter {
+    Note note;
+    void operator()(const std::string* bytes) const { delete bytes; }
+  };
+
   std::shared_ptr<const std::string> owner_;
   std::string_view view_;
 };

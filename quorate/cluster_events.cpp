@@ -5,7 +5,6 @@
 #include "runtime/effects/event_table.hpp"
 #include "runtime/effects/workflow_requests.hpp"
 #include "runtime/handle/event_reader.hpp"
-#include "runtime/shards/shard_count.hpp"
 #include "runtime/shards/shard_scope.hpp"
 
 #include <caf/event_based_actor.hpp>
@@ -108,11 +107,11 @@ void respond_with_event(caf::event_based_actor* self, event_reader_setup setup,
                    });
 }
 
-/// Calls `attempt` once more if it has used an outdated number of shards, which the refusal has corrected.
+/// Calls `attempt` once more if it may have used an outdated number of shards, which the refusal has corrected.
 template <class Attempt>
 auto with_current_shards(Attempt attempt) {
   auto result = attempt();
-  if (!result && shard_count_in(errc::precondition_failed, error_message(result.error())) != 0)
+  if (!result && error_cause(result.error()) == to_string(errc::precondition_failed))
     return attempt();
   return result;
 }

@@ -4,7 +4,7 @@
 
 #include "etcd/api/wire.hpp"
 #include "runtime/machines/kv/again_query.hpp"
-#include "runtime/messages/lag_errors.hpp"
+#include "runtime/messages/error_detail.hpp"
 
 #include <algorithm>
 
@@ -66,11 +66,11 @@ public:
     if (done_)
       done_(reply);
     // Go's client repeats a read after any `unavailable`, but a write or a Txn only after errors::not_executed.
-    else if (reply.code == errc::no_quorum && reply.body.view().starts_with(lag_errors::lagging_prefix) &&
+    else if (reply.code == errc::no_quorum && has_reason(reply.body, error_reason::lagging) &&
              result.request.kind == request_kind::read && !path_of(*call_).ends_with("/Txn"))
       fail(*call_, own_error(grpc_code::unavailable, reply.body.view()));
     else if (reply.code != errc::ok)
-      fail(*call_, error_of(reply.code, reply.body.view()));
+      fail(*call_, error_of(reply.code, reply.body));
     else
       respond_(node_, call_, result.request.body, result.request.who, reply.body.view());
   }
@@ -244,7 +244,7 @@ void context::report(const grpc_call& call, const request_result& result) {
   request_report report;
   report.page = path_of(call);
   report.status =
-      http_status_of(reply.code == errc::ok ? grpc_code::ok : error_of(reply.code, reply.body.view()).code);
+      http_status_of(reply.code == errc::ok ? grpc_code::ok : error_of(reply.code, reply.body).code);
   report.who = result.request.who.name;
   report.began = began;
   report.node = result.times;

@@ -153,7 +153,7 @@ private:
              (reply.code == errc::forbidden && sent_generation_ != who_.generation))
       retry_ = node_.server().after(election_retry_interval, waker());
     else if (reply.code != errc::ok)
-      give_up(error_of(reply.code, reply.body.view()));
+      give_up(error_of(reply.code, reply.body));
     else
       return true;
     return false;

@@ -2,7 +2,7 @@
 #include "etcd/api/errors.hpp"
 
 #include "runtime/machines/kv/refusals.hpp"
-#include "runtime/messages/query_notice.hpp"
+#include "runtime/messages/error_detail.hpp"
 
 namespace quorate::etcd {
 
@@ -56,7 +56,7 @@ error error_of(errc code, std::string_view message) {
   case errc::unknown_outcome:
     return errors::timed_out;
   case errc::overloaded:
-    return message == query_notice::deadline_text ? errors::timed_out : errors::too_many_requests;
+    return errors::too_many_requests;
   case errc::disk_full:
     return errors::no_space;
   case errc::corrupt:
@@ -88,6 +88,12 @@ error error_of(errc code, std::string_view message) {
   default:
     return error_of_refusal(code, message);
   }
+}
+
+error error_of(errc code, const payload& message) {
+  if (code == errc::overloaded && has_reason(message, error_reason::query_deadline))
+    return errors::timed_out;
+  return error_of(code, message.view());
 }
 
 error error_of(const denial& why) {

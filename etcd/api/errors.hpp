@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/errors.hpp"
+#include "actors/payload.hpp"
 #include "etcd/grpc/grpc_call.hpp"
 #include "runtime/auth/denial.hpp"
 
@@ -93,6 +94,8 @@ inline constexpr known_error invalid_auth_management{invalid_argument, "etcdserv
 /// Translates a failed reply of the node. An error that etcd does not have keeps its `message`, after
 /// "quorate: ".
 [[nodiscard]] error error_of(errc code, std::string_view message);
+/// The same for a message that may have an error_detail.
+[[nodiscard]] error error_of(errc code, const payload& message);
 [[nodiscard]] error error_of(const denial& why);
 
 /// An error that etcd does not have.

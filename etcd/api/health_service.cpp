@@ -3,7 +3,7 @@
 #include "etcd/api/services.hpp"
 #include "runtime/edges/etcd/etcd.pb.h"
 #include "runtime/edges/http/http_target.hpp"
-#include "runtime/messages/lag_errors.hpp"
+#include "runtime/messages/error_detail.hpp"
 
 #include <algorithm>
 #include <array>
@@ -130,7 +130,7 @@ void get_health(context& node, const grpc_call_ptr& call) {
     return respond_with_health(*call, "RANGE ERROR");
   node.catch_up(node.options().request_timeout, [call](const client_reply& reply) {
     // All members share an overload, so it takes none out of service.
-    const auto serves = reply.code == errc::ok || reply.body.view().starts_with(lag_errors::overload_prefix);
+    const auto serves = reply.code == errc::ok || has_reason(reply.body, error_reason::overload);
     respond_with_health(*call, serves ? "" : "RANGE ERROR");
   });
 }

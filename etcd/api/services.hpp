@@ -29,7 +29,7 @@ struct rpc {
 /// Fails the call and returns false unless the reply is a success.
 [[nodiscard]] inline bool succeeded(grpc_call& call, const client_reply& reply) {
   if (reply.code != errc::ok)
-    fail(call, error_of(reply.code, reply.body.view()));
+    fail(call, error_of(reply.code, reply.body));
   return reply.code == errc::ok;
 }
 

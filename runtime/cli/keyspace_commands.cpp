@@ -47,11 +47,7 @@ reply wait_until_stable(const invocation& args, endpoints& cluster, const std::s
     const auto keyspace = parse_keyspace(parse_object(response.body));
     if (keyspace.is_settled())
       return response;
-    auto status = keyspace_progress(keyspace);
-    if (status.find("a node that can take one") != std::string::npos)
-      status.append("; add nodes, or run quorate keyspace create ")
-          .append(keyspace.name)
-          .append(" --replicas=N");
+    const auto status = keyspace_progress(keyspace) + keyspace.remedy_for_few_nodes();
     poll.pause(status, "keep waiting with quorate keyspace show " + keyspace.name + " --wait=10m");
   }
 }

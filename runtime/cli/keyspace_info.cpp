@@ -36,6 +36,19 @@ split_info split_in(const nlohmann::json& keyspace) {
           keyspace.value("split_refusal", "")};
 }
 
+/// Nodes up to version 0.5 say this only in words.
+void read_wait(const nlohmann::json& shard, shard_info& out) {
+  if (shard.contains("waits_for")) {
+    out.waits_for = shard_wait_named(text_of(shard, "waits_for"));
+    out.restoring = shard.value("restoring", false);
+    out.lost = shard.value("lost", false);
+  } else {
+    out.waits_for = wait_in_released_text(out.why);
+    out.restoring = out.why.starts_with(restoring_words);
+    out.lost = out.why.find("forced recovery") != std::string::npos;
+  }
+}
+
 bool is_impaired(const replica_info& replica) {
   return replica.member && replica.state != "serving" && replica.state != "starting";
 }
@@ -87,6 +100,12 @@ bool keyspace_info::is_settled() const {
   return stable && !dropping && std::ranges::all_of(shards, [](const shard_info& one) {
            return one.available && !one.is_moving() && one.why.empty() && !one.is_settling();
          });
+}
+
+std::string keyspace_info::remedy_for_few_nodes() const {
+  if (std::ranges::count(shards, shard_wait::replica_node, &shard_info::waits_for) == 0)
+    return {};
+  return "; add nodes, or run quorate keyspace create " + name + " --replicas=N";
 }
 
 std::string keyspace_info::state() const {
@@ -143,7 +162,7 @@ keyspace_info parse_keyspace(const nlohmann::json& keyspace) {
                     .split = split_in(keyspace),
                     .node_cores = keyspace.value("node_cores", 0U),
                     .parents_kept_for = node_names_in(keyspace, "parents_kept_for")};
-  for (const auto& shard : list_of(keyspace, "shards"))
+  for (const auto& shard : list_of(keyspace, "shards")) {
     out.shards.push_back({.shard = shard.at("shard").get<std::uint32_t>(),
                           .members = node_names_in(shard, "members"),
                           .target = node_names_in(shard, "target"),
@@ -156,6 +175,8 @@ keyspace_info parse_keyspace(const nlohmann::json& keyspace) {
                           .busy_percent = shard.value("busy_percent", 0U),
                           .taking_over = shard.value("taking_over", false),
                           .pruning = shard.value("pruning", false)});
+    read_wait(shard, out.shards.back());
+  }
   return out;
 }
 

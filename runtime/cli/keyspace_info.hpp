@@ -3,6 +3,7 @@
 #pragma once
 
 #include "runtime/cli/asking.hpp"
+#include "runtime/shards/wait_text.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -30,6 +31,9 @@ struct shard_info {
   std::uint64_t busy_percent = 0;
   bool taking_over = false;  ///< from the shard that was split
   bool pruning = false;      ///< it still stores keys of its sibling
+  shard_wait waits_for = shard_wait::nothing;
+  bool restoring = false;
+  bool lost = false;  ///< it has not returned after a forced recovery or a restore
 
   /// Whether a member is starting or catching up.
   [[nodiscard]] bool is_settling() const;
@@ -68,6 +72,8 @@ struct keyspace_info {
 
   /// Whether all shards are available and placed, and all members on reachable nodes serve.
   [[nodiscard]] bool is_settled() const;
+  /// Returns "; " and the remedy if a shard lacks a node for a replica, or else an empty string.
+  [[nodiscard]] std::string remedy_for_few_nodes() const;
   /// "stable", "dropping", "splitting into 24", or counts such as "2 moving, 1 unavailable".
   [[nodiscard]] std::string state() const;
   /// "12 shards, 3 replicas each, stable; replicas by node: n1 12, n2 12, n3 12".

@@ -10,7 +10,6 @@
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
-#include <cstring>
 
 namespace quorate::cli {
 
@@ -27,8 +26,7 @@ struct trim_survey {
 bool is_absent_endpoint(const http_client::address& address, std::chrono::milliseconds timeout) {
   const auto result = http_client::connection{address}.send({"GET", "/livez"}, {.connect = timeout});
   const auto* error = std::get_if<http_client::error>(&result);
-  return error != nullptr && (error->message == std::strerror(ECONNREFUSED) ||
-                              error->message.starts_with(address.host + " cannot be resolved"));
+  return error != nullptr && error->is_absent;
 }
 
 /// Reads no credentials, which may not exist before the cluster does.

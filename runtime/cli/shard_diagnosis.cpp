@@ -4,7 +4,6 @@
 #include "actors/wording.hpp"
 #include "runtime/cli/keyspace_info.hpp"
 #include "runtime/cli/split_diagnosis.hpp"
-#include "runtime/shards/wait_text.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -108,7 +107,8 @@ public:
     if (node.view.contains("shard_capacity"))
       if (const auto why = text_of(node.view.at("shard_capacity"), "why"); !why.empty())
         warn("shard_capacity", name, name + " " + why,
-             why.find("ulimit") != std::string::npos
+             // Nodes up to version 0.5 lack the field.
+             node.view.at("shard_capacity").value("lacks_open_files", why.find("ulimit") != std::string::npos)
                  ? "Raise its limit on open files and restart it, or add nodes."
                  : "Free or enlarge its disk, or add nodes.");
     if (const auto kept =
@@ -175,14 +175,14 @@ private:
   void check_majorities(const keyspace_info& keyspace) {
     shard_numbers stopped;
     std::set<std::string> missing;
-    std::string why;
+    const shard_info* last = nullptr;
     std::string faulty;            // of a shard that lacks more than reachable nodes
     std::set<std::string> halted;  // nodes whose replicas have their data, but do not run
     for (const auto& shard : keyspace.shards) {
       if (survives(shard, 0))
         continue;
       stopped.push_back(shard.shard);
-      why = shard.why;
+      last = &shard;
       for (const auto& one : members_of(shard)) {
         if (one.state == "unreachable")
           missing.insert(one.node);
@@ -192,7 +192,7 @@ private:
           faulty = shard.why;
       }
     }
-    if (stopped.empty())
+    if (last == nullptr)
       return;
     auto remedy = "Start the missing nodes. If their disks are lost for good, run quorate keyspace recover " +
                   keyspace_ + ", or quorate keyspace restore " + keyspace_ + " DIR.";
@@ -202,11 +202,11 @@ private:
       remedy =
           "Free disk space on " + listed(std::vector<std::string>(halted.begin(), halted.end())) +
           ", or remove the other cause that the log names. Stopped replicas keep their data, and resume.";
-    else if (missing.empty() && why.starts_with("being restored"))
+    else if (missing.empty() && last->restoring)
       remedy = "A restored shard serves once it has all its replicas. If there are too few nodes, add some, "
                "or run quorate keyspace create " +
                keyspace_ + " --replicas=N.";
-    else if (why.find("forced recovery") != std::string::npos)
+    else if (last->lost)
       remedy = "If the nodes were restored from a backup, run quorate backup restore TARGET. "
                "Repeat a quorate keyspace restore that was interrupted. Otherwise start the surviving nodes "
                "on their old data directories with --join. For the shards that stay "
@@ -223,7 +223,7 @@ private:
          "there is no majority in " + shards_text(stopped, keyspace_) +
              ", so requests for those keys fail: " +
              (!faulty.empty()   ? faulty
-              : missing.empty() ? why
+              : missing.empty() ? last->why
                                 : listed(std::vector<std::string>(missing.begin(), missing.end())) +
                                       (missing.size() == 1 ? " is" : " are") + " unreachable"),
          remedy);
@@ -280,15 +280,16 @@ private:
   }
 
   void check_moves(const keyspace_info& keyspace) {
-    std::map<std::string, shard_numbers> by_cause;
+    std::map<std::pair<std::string, bool>, shard_numbers> by_cause;  // with whether it needs an operator
     for (const auto& shard : keyspace.shards) {
-      const auto is_reported_elsewhere = shard.is_splitting() || shard.why.starts_with("the replica on");
+      const auto is_reported_elsewhere = shard.is_splitting() || shard.waits_for == shard_wait::repair;
+      const auto is_blocked = needs_operator(shard.waits_for);
       if (survives(shard, 0) && (shard.is_moving() || !shard.why.empty()) &&
-          (needs_operator(shard.why) || !is_reported_elsewhere))
-        by_cause[shard.why.empty() ? shard.state() : shard.why].push_back(shard.shard);
+          (is_blocked || !is_reported_elsewhere))
+        by_cause[{shard.why.empty() ? shard.state() : shard.why, is_blocked}].push_back(shard.shard);
     }
-    for (const auto& [why, shards] : by_cause)
-      if (needs_operator(why))
+    for (const auto& [cause, shards] : by_cause)
+      if (const auto& [why, is_blocked] = cause; is_blocked)
         fail("shard_move", "", "a move is blocked in " + shards_text(shards, keyspace_) + ": " + why,
              "Start the node that it waits for or free its disk, or add a node with votes = false and "
              "--join.");

@@ -241,8 +241,7 @@ keyspace_layout shard_replacer::wait_for_replaced() {
     auto why = first_unsettled(now.info, awaited_);
     if (why.empty())
       return now;
-    if (why.find("a node that can take one") != std::string::npos)
-      why += "; add nodes, or run quorate keyspace create " + name + " --replicas=N";
+    why += now.info.remedy_for_few_nodes();
     poll.pause(why, "keep waiting with quorate keyspace show " + name + " --wait=10m");
   }
 }

@@ -4,7 +4,7 @@
 #include "actors/ensure.hpp"
 #include "actors/limits.hpp"
 #include "runtime/messages/client_traffic.hpp"
-#include "runtime/messages/lag_errors.hpp"
+#include "runtime/messages/error_detail.hpp"
 #include "runtime/messages/opening_nonce.hpp"
 
 #include <algorithm>
@@ -249,7 +249,7 @@ void client_core::on(std::size_t node, const std::vector<outcome>& list, time_po
         continue;
       }
       // It lags, or is no member any more: the others are asked now, and first from now on.
-      if (one.code == errc::moved || one.body.view().starts_with(lag_errors::lagging_prefix)) {
+      if (one.code == errc::moved || has_reason(one.body, error_reason::lagging)) {
         nodes_[node].silent = true;
         if (std::ranges::any_of(nodes_, [](const peer& other) { return other.connected && !other.silent; }))
           ask_others.push_back(one.id.number);

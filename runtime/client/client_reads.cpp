@@ -69,12 +69,12 @@ void client_reads::on(std::size_t node, const result& answer, time_point now) {
     e.node = node;
     e.ask_again_at = now + query_notice::valid_for;
     e.refusal = query_notice::code;
-    e.why = payload{std::string{query_notice::deadline_text}};
+    e.why = query_notice::deadline_error();
     return;
   }
   // It would take as long at any other node.
   const auto timed_out =
-      e.running && answer.code == query_notice::code && answer.body.view() == query_notice::deadline_text;
+      e.running && answer.code == query_notice::code && has_reason(answer.body, error_reason::query_deadline);
   if (!never_ordered(answer.code) || timed_out) {
     if (!connected_[current_] || !distances_.is_nearer(current_, node))
       current_ = node;

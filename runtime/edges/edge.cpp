@@ -74,9 +74,9 @@ payload edge::why_late(const payload& usual) const {
   if (may_.majority_lost)
     return usual;
   if (may_.lag.pace != member_pace::current)
-    return payload{lag_errors::lagging(may_.lag.lag)};
+    return lag_errors::lagging(may_.lag.lag);
   if (may_.lag.queue_delay > duration{})
-    return payload{lag_errors::overload(may_.lag.queue_delay)};
+    return lag_errors::overload(may_.lag.queue_delay);
   return may_.lag.lag > duration{} ? behind_slow_batch : usual;
 }
 
@@ -127,10 +127,10 @@ std::pair<errc, payload> edge::judge(const client_request& r) {
   if (r.kind == request_kind::read && may_.majority_lost && !r.wait)
     return {errc::no_quorum, nobody_has_a_majority};
   if (r.kind == request_kind::read && may_.lag.refuses_read(r.timeout) && !r.wait)
-    return {errc::no_quorum, payload{lag_errors::lagging(may_.lag.lag)}};
+    return {errc::no_quorum, lag_errors::lagging(may_.lag.lag)};
   const auto code = write ? classifier_.verdict(may_, r) : errc::ok;
   if (code == errc::overloaded)
-    return {code, payload{lag_errors::overload(may_.lag.queue_delay)}};
+    return {code, lag_errors::overload(may_.lag.queue_delay)};
   if (code != errc::ok)
     return {code, code == errc::disk_full ? no_room : nobody_has_a_majority};
   return {errc::ok, {}};
@@ -419,7 +419,7 @@ void edge::expire_reads(out& o, client_replies& replies) {
   for (const auto& late : reads_.expired(o.now())) {
     dropped.ids.push_back(late.id);
     if (late.running)
-      reply(replies, late.client, query_notice::code, payload{std::string{query_notice::deadline_text}});
+      reply(replies, late.client, query_notice::code, query_notice::deadline_error());
     else
       reply(replies, late.client, in_vain(), founded_ ? why_late(not_read_in_time) : no_cluster_yet);
   }

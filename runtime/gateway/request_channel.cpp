@@ -2,8 +2,7 @@
 #include "runtime/gateway/request_channel.hpp"
 
 #include "actors/limits.hpp"
-#include "runtime/messages/lag_errors.hpp"
-#include "runtime/messages/query_notice.hpp"
+#include "runtime/messages/error_detail.hpp"
 
 #include <algorithm>
 
@@ -251,9 +250,10 @@ void request_channel::deliver(std::vector<client_reply> replies) {
 /// Whether the node has refused the request without working on it, at a limit that all ports share.
 bool request_channel::lacks_room(const entry& refused, const client_reply& reply) {
   // Holding requests back would prolong an overload, and hide it from the clients.
-  if (reply.code != errc::overloaded || reply.body.view().starts_with(lag_errors::overload_prefix))
+  if (reply.code != errc::overloaded || has_reason(reply.body, error_reason::overload))
     return false;
-  return refused.reads() ? reply.body.view() != query_notice::deadline_text : reply.routed == time_point{};
+  return refused.reads() ? !has_reason(reply.body, error_reason::query_deadline)
+                         : reply.routed == time_point{};
 }
 
 void request_channel::end_metering(entry& ended, errc code) {

@@ -92,6 +92,8 @@ private:
       if (found.code != errc::ok || found.shards == 0)
         return search_failed({found.code, found.why}, attempt);
       const auto begin = [this, attempt, shards = found.shards](const backend::response& response) {
+        if (shard_count_in(response.code, response.body) != 0)
+          return search_again(attempt);
         if (response.code != errc::ok)
           return search_failed({response.code, std::string{response.body.view()}}, attempt);
         for (std::uint32_t shard = 0; shard < shards; ++shard)
@@ -140,9 +142,12 @@ private:
   }
 
   void search_failed(const failure& why, std::uint32_t attempt) {
-    if ((is_lasting(why.code) && shard_count_in(why.code, why.message) == 0) ||
-        why.code == errc::no_such_keyspace || why.code == errc::not_spoken)
+    if (is_lasting(why.code) || why.code == errc::no_such_keyspace || why.code == errc::not_spoken)
       return end(why);
+    search_again(attempt);
+  }
+
+  void search_again(std::uint32_t attempt) {
     search_alarm_ = run_delayed(failure_pause, [this, attempt] { find_groups(attempt + 1); });
   }
 
@@ -184,7 +189,7 @@ private:
   }
 
   void take(lane& one, const feed_part& part) {
-    const auto shards = shard_count_in(part.code, part.why.view());
+    const auto shards = shard_count_in(part.code, part.why);
     // A wait without a key does not know the count that its shard refers to.
     if (is_consumer() ? shards > lanes_.size() : shards != 0 && (!setup_.entity || setup_.entity->has_key()))
       return divide_lanes(shards);
@@ -333,7 +338,7 @@ private:
   void claimed(lane& one, intent wanted, instant sent_at, const backend::response& response) {
     if (one.is_divided)
       return;
-    if (const auto shards = shard_count_in(response.code, response.body.view()); shards != 0)
+    if (const auto shards = shard_count_in(response.code, response.body); shards != 0)
       return divide_lanes(shards);
     if (response.code == errc::forbidden)
       return end(worker_forbidden(setup_.actor));

@@ -3,6 +3,7 @@
 // each build the compilation of Asio's event loop.
 #include "runtime/http_client/connection.hpp"
 
+#include "runtime/http_client/client_tls.hpp"
 #include "runtime/sockets/ip_address.hpp"
 #include "runtime/sockets/name_lookup.hpp"
 
@@ -34,7 +35,8 @@ constexpr std::size_t joined_body_bytes_max = std::size_t{64} * 1024;
 
 /// Ends a call from any depth; connection::send returns the error.
 struct aborted : std::exception {
-  aborted(error::kind cause, std::string message) : reason{cause, false, std::move(message)} {}
+  aborted(error::kind cause, std::string message, bool is_absent = false)
+      : reason{cause, false, std::move(message), is_absent} {}
   error reason;
 };
 
@@ -225,7 +227,8 @@ private:
                            ? host_addresses{std::vector<std::string>{"127.0.0.1", "::1"}}
                            : system_lookup().find(server.host, time_until(deadline));
     if (const auto* unknown = std::get_if<failure>(&found))
-      throw aborted{error::kind::network, server.host + " " + unknown->message};
+      throw aborted{error::kind::network, server.host + " " + unknown->message,
+                    unknown->code == errc::io_failed};
     const auto& candidates = std::get<std::vector<std::string>>(found);
     auto first_error = 0;
     for (auto left = std::min(candidates.size(), name_lookup::addresses_max), i = std::size_t{0}; left > 0;
@@ -238,7 +241,7 @@ private:
       first_error = first_error == 0 ? failed : first_error;
     }
     throw aborted{first_error == ETIMEDOUT ? error::kind::timeout : error::kind::network,
-                  std::strerror(first_error)};
+                  std::strerror(first_error), first_error == ECONNREFUSED};
   }
 
   /// Returns 0 or an errno value.
@@ -303,8 +306,10 @@ private:
 
   [[nodiscard]] aborted lost(const std::string& otherwise) const {
     const auto rejection = secure_ == nullptr ? std::string{} : secure_->rejection();
-    return rejection.empty() ? aborted{error::kind::network, otherwise}
-                             : aborted{error::kind::tls, rejection};
+    auto result =
+        rejection.empty() ? aborted{error::kind::network, otherwise} : aborted{error::kind::tls, rejection};
+    result.reason.is_plain_http = rejection == plain_http_server;
+    return result;
   }
 
   int socket_ = -1;

@@ -47,6 +47,8 @@ struct error {
   kind cause = kind::network;
   bool outcome_unknown = false;  ///< false: the server has certainly not received the request
   std::string message;           ///< does not name the endpoint
+  bool is_absent = false;        ///< the name does not resolve, or the port is closed
+  bool is_plain_http = false;    ///< the server does not speak TLS
 };
 
 using result = std::variant<response, error>;

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The errors of a lagging node and of an overloaded group. Ports and clients recognize them by their text.
+// The errors of a lagging node and of an overloaded group. Releases up to 0.5 recognize them by their prefixes,
+// which therefore must not change.
 // Internal header: it may change in any release.
 #pragma once
 
 #include "actors/ids.hpp"
+#include "runtime/messages/error_detail.hpp"
 
 #include <string>
 
@@ -18,14 +20,18 @@ inline constexpr std::string_view overload_prefix = "the members are overloaded:
   return std::to_string(tenths / 10) + "." + std::to_string(tenths % 10) + " s";
 }
 
-[[nodiscard]] inline std::string lagging(duration lag) {
-  return std::string{lagging_prefix} + seconds_text(lag) +
-         "; the request was not executed (use another node, and check this node's disk and CPU)";
+[[nodiscard]] inline payload lagging(duration lag) {
+  return with_detail(
+      std::string{lagging_prefix} + seconds_text(lag) +
+          "; the request was not executed (use another node, and check this node's disk and CPU)",
+      {error_reason::lagging});
 }
 
-[[nodiscard]] inline std::string overload(duration queue_delay) {
-  return std::string{overload_prefix} + seconds_text(queue_delay) +
-         " for execution; the request was not executed (retry later, and send fewer or cheaper writes)";
+[[nodiscard]] inline payload overload(duration queue_delay) {
+  return with_detail(
+      std::string{overload_prefix} + seconds_text(queue_delay) +
+          " for execution; the request was not executed (retry later, and send fewer or cheaper writes)",
+      {error_reason::overload});
 }
 
 }  // namespace quorate::lag_errors

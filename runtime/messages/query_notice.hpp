@@ -7,6 +7,7 @@
 #pragma once
 
 #include "actors/traffic.hpp"
+#include "runtime/messages/error_detail.hpp"
 
 #include <chrono>
 
@@ -20,9 +21,14 @@ inline constexpr duration valid_for = std::chrono::seconds{2};
 
 /// The code of a notice, and the error of a query that is still running at its deadline.
 inline constexpr errc code = errc::overloaded;
+/// Releases up to 0.5 recognize that error by this text, which therefore must not change.
 inline constexpr std::string_view deadline_text =
     "the query was still running, or waiting for a thread, at its deadline; raise the timeout, or read less "
     "at a time";
+
+[[nodiscard]] inline payload deadline_error() {
+  return with_detail(std::string{deadline_text}, {error_reason::query_deadline});
+}
 
 /// The only edge whose requests get notices: that of the C++ clients, which repeat queries.
 inline constexpr edge_id receiving_edge{255};

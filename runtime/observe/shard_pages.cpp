@@ -39,6 +39,7 @@ bool shard_available(const shards::Shard& row, const shard_view& view) {
 nlohmann::ordered_json shard_json(const shard_placement& shard) {
   nlohmann::ordered_json out{
       {"shard", shard.shard}, {"members", shard.members}, {"target", shard.target}, {"why", shard.why}};
+  out["waits_for"] = to_string(shard.waits_for);
   if (!shard.available) {
     out["available"] = false;
     out["restorable"] = shard.health.restorable;

@@ -26,7 +26,7 @@ bool is_first_alive_member(const replica_view& group, time_point now) {
 std::optional<state_moved> end_of_streams_at_seal(const replica_view& group) {
   if (group.state.record().split().first_child() == 0)
     return std::nullopt;
-  return state_moved{nullptr, group.next(), errc::moved, payload{std::string{shard_was_split}}};
+  return state_moved{nullptr, group.next(), errc::moved, shard_split_error()};
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 
 #include "actors/bytes.hpp"
 #include "runtime/encoding/varint.hpp"
+#include "runtime/shards/error_detail_codec.hpp"
 #include "runtime/shards/shard_ancestry.hpp"
 
 #include <algorithm>
@@ -40,6 +41,8 @@ void routing_fields(T& x, F& f) {
     f(x.serving, x.may.majority_lost, x.may.room_to_grow, x.may.room_to_free, x.version);
   else if constexpr (std::same_as<type, lag_status>)
     f(x.lag, x.pace, x.queue_delay);
+  else if constexpr (std::same_as<type, error_detail>)
+    f(x.reason, x.shards);
   else if constexpr (std::same_as<type, outcome>)
     f(x.id, x.code, x.body, x.shown, x.shown_before);
   else if constexpr (std::same_as<type, query_result>)
@@ -187,6 +190,23 @@ bool decode_fields(const payload& bytes, Message& message) {
   return read.ok();
 }
 
+/// Passes the code and text of each error that may have a detail to `f`. The outcomes from the log have none.
+template <class Replies, class F>
+void each_routing_error(Replies& message, const F& f) {
+  const auto visit = [&](errc code, auto& text) {
+    if (code != errc::ok)
+      f(code, text);
+  };
+  for (auto& replies : message.list) {
+    for (auto& one : replies.refusals)
+      visit(one.code, one.body);
+    for (auto& one : replies.answers)
+      visit(one.code, one.body);
+    for (auto& one : replies.parts)
+      visit(one.part.code, one.part.why);
+  }
+}
+
 }  // namespace
 
 std::string encode_routing(const shard_calls& message) {
@@ -195,11 +215,15 @@ std::string encode_routing(const shard_calls& message) {
 std::string encode_routing(const shard_replies& message) {
   routing_writer write{wire_size(message)};
   write(message);
-  // The lags follow the message, where earlier releases ignore them. Usually there are none.
+  // The lags and then the errors' details follow the message, where earlier releases ignore them. Usually there are none.
+  auto has_errors = false;
+  each_routing_error(message, [&](errc, const payload&) { has_errors = true; });
   const auto lag_of = [](const group_replies& r) { return r.status ? r.status->may.lag : lag_status{}; };
-  if (std::ranges::any_of(message.list, [&](const group_replies& r) { return lag_of(r) != lag_status{}; }))
+  if (has_errors ||
+      std::ranges::any_of(message.list, [&](const group_replies& r) { return lag_of(r) != lag_status{}; }))
     for (const auto& replies : message.list)
       write(lag_of(replies));
+  each_routing_error(message, [&](errc, const payload& text) { write(detail_of(text)); });
   return write.take();
 }
 std::string encode_routing(const routes_reply& message) {
@@ -220,14 +244,22 @@ bool decode_routing(const payload& bytes, shard_calls& message) {
 bool decode_routing(const payload& bytes, shard_replies& message) {
   routing_reader read{bytes};
   read(message);
-  if (!read.ok() || read.at_end())
-    return read.ok();
+  if (!read.ok())
+    return false;
   for (auto& replies : message.list) {
+    if (read.at_end())
+      break;
     lag_status lag;
     read(lag);
     if (read.ok() && replies.status && lag.pace <= member_pace::lagging)
       replies.status->may.lag = lag;
   }
+  each_routing_error(message, [&](errc code, payload& text) {
+    std::optional<error_detail> detail;
+    if (!read.at_end())
+      read(detail.emplace());
+    attach_received_detail(code, text, read.ok() ? detail : std::nullopt);
+  });
   return true;
 }
 bool decode_routing(const payload& bytes, routes_reply& message) {

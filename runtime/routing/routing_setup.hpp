@@ -5,6 +5,7 @@
 #include "actors/limits.hpp"
 #include "actors/link_account.hpp"
 #include "runtime/messages/answer_budget.hpp"
+#include "runtime/messages/error_detail.hpp"
 #include "runtime/messages/feed_messages.hpp"
 #include "runtime/routing/keyspace_routes.hpp"
 
@@ -21,6 +22,13 @@ public:
     errc code = errc::ok;
     std::string why = {};
     bool look_again = false;  ///< the refusal may rest on outdated knowledge, so decide again after a lookup
+    error_detail detail = {};
+
+    /// `error` may have a detail.
+    [[nodiscard]] static verdict refusing(errc code, const payload& error, bool look_again = false) {
+      return {code, std::string{error.view()}, look_again, detail_of(error)};
+    }
+    [[nodiscard]] payload error() const { return with_detail(why, detail); }
   };
 
   virtual ~routing_policy() = default;

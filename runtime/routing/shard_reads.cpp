@@ -60,7 +60,7 @@ void shard_reads::on(node_id from, const query_result& answer, time_point now) {
     e.running_at = from;
     e.running_until = now + query_notice::valid_for;
     e.refusal = query_notice::code;
-    e.why = payload{std::string{query_notice::deadline_text}};
+    e.why = query_notice::deadline_error();
     // The node is not stalled, and the response will say nothing about its speed.
     e.attempts = {};
     resend_at_ = std::min(resend_at_, e.running_until);

@@ -87,11 +87,12 @@ void shard_router::update_channel(group_id group, const shard_route* next, const
   auto& c = used->second;
   const auto* parent = next == nullptr ? routes.find_parent(group) : nullptr;
   if (was_split)
-    c.streams.end_if([&](const feed_subscribe& request) -> status {
+    c.streams.end_if([&](const feed_subscribe& request) -> routing_policy::verdict {
       if (request.shards.part == shard_selector::scope::key)
         return {};
-      return other_shard_count(routes.name, request.shards.shards,
-                               static_cast<std::uint32_t>(routes.shards.size()));
+      return routing_policy::verdict::refusing(
+          errc::precondition_failed, other_shard_count(routes.name, request.shards.shards,
+                                                       static_cast<std::uint32_t>(routes.shards.size())));
     });
   if (parent != nullptr ? parent->sealed : was_split)
     c.streams.hand_over();
@@ -228,9 +229,8 @@ void shard_router::check_streams(time_point now) {
     const auto* routes = find(c.keyspace);
     if (c.streams.size() == 0 || routes == nullptr)
       continue;
-    c.streams.end_if([&](const feed_subscribe& request) -> status {
-      auto verdict = context_.setup.policy->admit_stream(request, *routes, now);
-      return verdict.code == errc::ok ? status{} : failure{verdict.code, std::move(verdict.why)};
+    c.streams.end_if([&](const feed_subscribe& request) {
+      return context_.setup.policy->admit_stream(request, *routes, now);
     });
     touch(c);
   }

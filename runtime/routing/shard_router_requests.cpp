@@ -29,10 +29,12 @@ routing_policy::verdict admit_to_parent(const routed_request& r, const keyspace_
   const auto* parent = routes.find_parent(where.shard, where.shards);
   if (parent != nullptr && parent->route.group != r.ended)
     return {};
-  auto wrong = other_shard_count(routes.name, where.shards, static_cast<std::uint32_t>(routes.shards.size()));
+  const auto wrong =
+      other_shard_count(routes.name, where.shards, static_cast<std::uint32_t>(routes.shards.size()));
   // A courier learns the count from the error. For a cut and its reads, the group is simply gone.
   const auto is_of_cut = r.request.about_cut || r.request.kind != request_kind::write;
-  return {is_of_cut ? errc::no_such_keyspace : wrong.code, std::move(wrong.message), parent == nullptr};
+  return routing_policy::verdict::refusing(is_of_cut ? errc::no_such_keyspace : errc::precondition_failed,
+                                           wrong, parent == nullptr);
 }
 
 std::string why_no_lookup(std::string_view keyspace) {
@@ -113,7 +115,7 @@ void shard_router::route(routed_request&& r, knowledge known, time_point now) {
   if (r.is_stream && !waiting_stream(r.request.id))
     return;  // its owner has stopped it
   const auto* routes = find(r.request.shards.keyspace);
-  auto verdict = admit(r, routes, now);
+  const auto verdict = admit(r, routes, now);
   if (verdict.code == errc::ok)
     dispatch(std::move(r), *routes, now);
   else if (verdict.look_again && known == knowledge::cached)
@@ -121,7 +123,7 @@ void shard_router::route(routed_request&& r, knowledge known, time_point now) {
   else if (verdict.code == errc::no_such_keyspace && known == knowledge::unavailable)
     reject(r, errc::no_quorum, payload{why_no_lookup(r.request.shards.keyspace)});
   else
-    reject(r, verdict.code, payload{std::move(verdict.why)});
+    reject(r, verdict.code, verdict.error());
 }
 
 routed_stream* shard_router::waiting_stream(token id) {
@@ -152,8 +154,8 @@ routing_policy::verdict shard_router::admit(routed_request& r, const keyspace_ro
     return admit_to_parent(r, *routes);
   // A node's other requests are checked by their shard.
   if (!r.request.from_node && where.part == selector_scope::shard)
-    if (auto wrong = check_shard_count(where.keyspace, where.shards, shards, routes->split_from))
-      return {wrong->code, std::move(wrong->message), true};
+    if (const auto wrong = check_shard_count(where.keyspace, where.shards, shards, routes->split_from))
+      return routing_policy::verdict::refusing(errc::precondition_failed, *wrong, true);
   if (where.part == selector_scope::key)
     where.shard = shard_of(r.request.key, shards);
   else if (where.part == selector_scope::every)

@@ -233,7 +233,7 @@ void shard_service::submit(const shard_caller& from, const group_calls& calls, c
   auto* waiting = status.serving ? &replicas_.at(calls.group).commands : nullptr;
   // Routers apply the timeout before a write leaves. One that is refused here may have to be repeated until it is taken.
   const auto is_overloaded = status.may.lag.refuses_write(duration::max());
-  const auto overload = is_overloaded ? payload{lag_errors::overload(status.may.lag.queue_delay)} : payload{};
+  const auto overload = is_overloaded ? lag_errors::overload(status.may.lag.queue_delay) : payload{};
   const auto take = [&](const command_call& call) {
     const auto& c = call.what;
     const auto is_cut = c.kind == command_kind::cut;

@@ -2,7 +2,7 @@
 #include "runtime/routing/shard_streams.hpp"
 
 #include "actors/ensure.hpp"
-#include "runtime/shards/shard_count.hpp"
+#include "runtime/messages/error_detail.hpp"
 
 #include <algorithm>
 
@@ -139,7 +139,7 @@ void shard_streams::on(node_id from, const stream_part& part, time_point now) {
 }
 
 bool shard_streams::take(stream& s, feed_part part, time_point now) {
-  if (part.code == errc::moved && part.why.view() == shard_was_split) {
+  if (part.code == errc::moved && has_reason(part.why, error_reason::shard_was_split)) {
     reroute(s, holders_.route().group);
     return false;
   }
@@ -197,11 +197,11 @@ void shard_streams::lost(node_id node, time_point now) {
       leave(s, now);
 }
 
-void shard_streams::end_if(const std::function<status(const feed_subscribe&)>& judge) {
+void shard_streams::end_if(const std::function<routing_policy::verdict(const feed_subscribe&)>& judge) {
   for (auto one = streams_.begin(); one != streams_.end();) {
     auto& s = (one++)->second;
-    if (auto why = judge(s.request))
-      end(s, why->code, payload{std::move(why->message)});
+    if (const auto verdict = judge(s.request); verdict.code != errc::ok)
+      end(s, verdict.code, verdict.error());
   }
 }
 

@@ -23,7 +23,7 @@ public:
   void on(node_id from, const stream_part& part, time_point now);
   void lost(node_id node, time_point now);
   /// Ends the streams for which `judge` returns a failure.
-  void end_if(const std::function<status(const feed_subscribe&)>& judge);
+  void end_if(const std::function<routing_policy::verdict(const feed_subscribe&)>& judge);
   /// The group is a parent that is sealed or gone. Its streams are routed anew, and continue behind their last rows.
   void hand_over();
   /// The group is gone. Streams that have not delivered anything are routed anew, and the others end with

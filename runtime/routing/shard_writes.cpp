@@ -150,7 +150,7 @@ void shard_writes::send_queued(time_point now) {
       const auto code = is_excess ? errc::overloaded : choice_for(e, among).refusal;
       const auto refused = is_excess || code == errc::disk_full || (code != errc::ok && !request.wait);
       if (refused)
-        give_up(e, code, is_excess ? payload{lag_errors::overload(lag.queue_delay)} : payload{});
+        give_up(e, code, is_excess ? lag_errors::overload(lag.queue_delay) : payload{});
       return refused;
     });
   if (queue_.empty())
@@ -318,7 +318,7 @@ void shard_writes::on_refusal(node_id from, const outcome& refusal, time_point n
   }
   auto& request = e->routed.request;
   // Waiting would only prolong an overload of the executors.
-  const auto may_wait = request.wait && !refusal.body.view().starts_with(lag_errors::overload_prefix);
+  const auto may_wait = request.wait && !has_reason(refusal.body, error_reason::overload);
   if (awaited) {
     give_up(*e, e->refusal, e->why);
   } else if (code == errc::no_such_keyspace && e->copies == 0) {

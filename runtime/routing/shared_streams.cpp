@@ -271,7 +271,7 @@ void shared_streams::end_shared(group& g, const feed_part& error) {
   g.continued.clear();
   // In a node, the refusal concerns only the user in whose name the subscription was made.
   const auto ends_all = !setup_.may_read || error.code != errc::forbidden;
-  const auto shards = shard_count_in(error.code, error.why.view());
+  const auto shards = shard_count_in(error.code, error.why);
   for (const auto id : members) {
     auto& s = streams_.at(id);
     if (auto& where = s.request.shards; shards != 0 && where.part == shard_selector::scope::key) {

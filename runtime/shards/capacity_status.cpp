@@ -62,8 +62,13 @@ std::string capacity_status::why_cannot_take(node_id node, const shards::Shard& 
   return {};
 }
 
-std::string capacity_status::why_shard_waits(const shards::Shard& row) const {
-  constexpr std::size_t named_max = 3;
+bool capacity_status::lacks_open_files(node_id node) const {
+  const auto limit = *room_of(node).replicas_max;
+  return replicas_on(node) > limit ||
+         (replicas_on(node) + parents_on(node) >= limit && limit < limits::replicas_of_node_max);
+}
+
+std::vector<std::string> capacity_status::why_replicas_stopped(const shards::Shard& row) const {
   std::vector<std::string> causes;
   for (const auto& member : row.target()) {
     const node_id node{member.id()};
@@ -78,6 +83,12 @@ std::string capacity_status::why_shard_waits(const shards::Shard& row) const {
                          shard_bytes(row, view_.reports))
       causes.push_back(member.name() + " has too little disk space to catch up");
   }
+  return causes;
+}
+
+std::string capacity_status::why_shard_waits(const shards::Shard& row) const {
+  constexpr std::size_t named_max = 3;
+  auto causes = why_replicas_stopped(row);
   const auto stopped = !causes.empty();
   for (const auto& [id, node] : nodes_) {
     if (causes.size() >= named_max)

@@ -18,6 +18,10 @@ public:
   /// For a shard that needs another node, but is not moving: what its stopped replicas wait for, and why the other nodes
   /// cannot take it.
   [[nodiscard]] std::string why_shard_waits(const shards::Shard& row) const;
+  /// One cause for each of the shard's replicas that is stopped for lack of room.
+  [[nodiscard]] std::vector<std::string> why_replicas_stopped(const shards::Shard& row) const;
+  /// Whether its limit on open files allows the node no further replica.
+  [[nodiscard]] bool lacks_open_files(node_id node) const;
   /// Why the node has too many replicas, or does not get its share. The words follow its name. A full disk is not
   /// mentioned, since it is reported by itself.
   [[nodiscard]] std::string why_node_is_limited(node_id node) const;

@@ -8,7 +8,6 @@
 #include "runtime/shards/parent_retention.hpp"
 #include "runtime/shards/shard_ancestry.hpp"
 #include "runtime/shards/shard_room.hpp"
-#include "runtime/shards/wait_text.hpp"
 
 #include <algorithm>
 
@@ -27,6 +26,20 @@ void excuse_new_replicas(shard_health& health, const shards::Shard& row, const s
         one.state == replica_state::catching_up && report != nullptr &&
         report->epoch.value <= first_epoch_of_child)
       one.state = replica_state::starting;
+}
+
+struct described_wait {
+  std::string why;  ///< empty if the shard is stable
+  shard_wait waits_for = shard_wait::progress;
+
+  void put_into(shard_placement& out) const {
+    out.why = why;
+    out.waits_for = why.empty() ? shard_wait::nothing : waits_for;
+  }
+};
+
+described_wait until_operator_acts(std::string why) {
+  return {std::move(why), shard_wait::operator_action};
 }
 
 /// Describes one row.
@@ -52,35 +65,37 @@ public:
         silent.push_back(holder.name());
     }
     out.available = 2 * silent.size() < out.members.size();
-    out.why = obstacle();
+    obstacle().put_into(out);
     out.stable = out.why.empty();
     if (!out.available && !row_.lost())
-      out.why = "no majority of its members is reachable; " + waiting_for(listed(silent));
+      until_operator_acts("no majority of its members is reachable; " + waiting_for(listed(silent)))
+          .put_into(out);
     if (row_.upload() != 0) {
       out.available = false;
-      out.why.insert(0, "being restored: ");
+      out.why.insert(0, std::string{restoring_words} + ": ");
+      out.waits_for = std::max(out.waits_for, shard_wait::progress);
     }
     return out;
   }
 
-  /// Empty if the shard is stable.
-  [[nodiscard]] std::string obstacle() const {
+  [[nodiscard]] described_wait obstacle() const {
     if (row_.lost())
-      return why_lost(row_, nodes_);
+      return until_operator_acts(why_lost(row_, nodes_));
     if (row_.dropping())
-      return row_.ended() ? "it has ended, and waits for the other shards to end" : "it is ending";
+      return {row_.ended() ? "it has ended, and waits for the other shards to end" : "it is ending"};
     if (is_handover_pending(row_, map_))
-      return "splitting: it takes over from shard " + std::to_string(row_.shard() / 2) + " of " +
-             std::to_string(row_.shards() / 2);
+      return {"splitting: it takes over from shard " + std::to_string(row_.shard() / 2) + " of " +
+              std::to_string(row_.shards() / 2)};
     if (!is_stable(row_))
       return move_obstacle();
     if (const auto leaving = targets([&](node_id id) { return is_leaving(id); }); !leaving.empty())
-      return waiting_for("a node that can take over from " + listed(leaving));
+      return until_operator_acts(waiting_for("a node that can take over from " + listed(leaving)));
     const auto have = static_cast<std::uint32_t>(row_.target_size());
     if (have == replicas_)
-      return row_.pruning() ? pruning_text : "";
-    return "it has " + std::to_string(have) + " of " + std::to_string(replicas_) + " replicas; " +
-           waiting_for(have < replicas_ ? "a node that can take one" : awaited_plan);
+      return {row_.pruning() ? pruning_text : ""};
+    return {"it has " + std::to_string(have) + " of " + std::to_string(replicas_) + " replicas; " +
+                waiting_for(have < replicas_ ? awaited_node : awaited_plan),
+            have < replicas_ ? shard_wait::replica_node : shard_wait::progress};
   }
 
 private:
@@ -101,16 +116,16 @@ private:
     return names;
   }
 
-  [[nodiscard]] std::string move_obstacle() const {
+  [[nodiscard]] described_wait move_obstacle() const {
     if (const auto names = targets([&](node_id id) { return !is_member(id) && is_silent(id); });
         !names.empty())
-      return waiting_for(listed(names) + " to become reachable");
+      return until_operator_acts(waiting_for(listed(names) + " to become reachable"));
     if (const auto names = targets([&](node_id id) { return !is_member(id) && map_.is_full(id); });
         !names.empty())
-      return waiting_for("disk space on " + listed(names));
+      return until_operator_acts(waiting_for("disk space on " + listed(names)));
     if (const auto names = targets([&](node_id id) { return !is_member(id); }); !names.empty())
-      return "copying to " + listed(names);
-    return "beginning a new epoch";
+      return {"copying to " + listed(names)};
+    return {"beginning a new epoch"};
   }
 
   const shards::Shard& row_;
@@ -126,11 +141,11 @@ std::string replica_faults(const shard_health& health, Predicate matches) {
   std::vector<std::string> faults;
   for (const auto& one : health.replicas)
     if (matches(one))
-      faults.push_back("the replica on " + one.name + " is " + state_text(one.state));
+      faults.push_back(std::string{replica_fault_words} + " " + one.name + " is " + state_text(one.state));
   return faults.empty() ? std::string{} : listed(faults);
 }
 
-std::string why_unavailable(const shard_health& health) {
+described_wait why_unavailable(const shard_health& health) {
   std::vector<std::string> silent;
   for (const auto& one : health.replicas)
     if (one.member && one.state == replica_state::unreachable)
@@ -139,9 +154,10 @@ std::string why_unavailable(const shard_health& health) {
     return one.member && !can_vote(one.state) && one.state != replica_state::unreachable;
   });
   if (faults.empty())
-    return "no majority of its members is reachable; " + waiting_for(listed(silent));
-  return "no majority of its members serves: " + faults +
-         (silent.empty() ? "" : "; " + waiting_for(listed(silent)));
+    return until_operator_acts("no majority of its members is reachable; " + waiting_for(listed(silent)));
+  return {"no majority of its members serves: " + faults +
+              (silent.empty() ? "" : "; " + waiting_for(listed(silent))),
+          silent.empty() ? shard_wait::repair : shard_wait::operator_action};
 }
 
 /// Corrects what the map says about a shard by what its replicas report.
@@ -159,12 +175,14 @@ void apply_health(shard_placement& out, const shards::Shard& row, shard_health h
   });
   const auto restoring = row.upload() != 0;
   if (!health.available && !row.lost() && !restoring)
-    out.why = why_unavailable(health);
+    why_unavailable(health).put_into(out);
   else if (!faults.empty())
-    out.why += (out.why.empty() ? "" : "; ") + faults;
+    (out.why.empty() ? described_wait{faults, shard_wait::repair}
+                     : described_wait{out.why + "; " + faults, out.waits_for})
+        .put_into(out);
   else if (!is_stable(row) && !row.dropping() && !restoring &&
            2 * silent_targets.size() >= out.target.size() && !silent_targets.empty())
-    out.why = waiting_for(listed(silent_targets) + " to become reachable");
+    until_operator_acts(waiting_for(listed(silent_targets) + " to become reachable")).put_into(out);
   out.stable = out.stable && faults.empty();
   out.available = health.available;
   out.health = std::move(health);
@@ -230,11 +248,14 @@ keyspace_status status_of(const keyspace_entry& keyspace, const shard_view& view
     excuse_new_replicas(health, row, view);
     // The map may not show yet that a node has returned, or that the shard has other members.
     if (health.available && (!shard.available || !is_stable(row)))
-      shard.why = row_examiner{row, out.replicas, *view.map, judge.nodes(), view.reports}.obstacle();
+      row_examiner{row, out.replicas, *view.map, judge.nodes(), view.reports}.obstacle().put_into(shard);
     apply_health(shard, row, std::move(health));
     if (!shard.stable && is_stable(row) && !row.lost() && !row.dropping() && shard.why != pruning_text)
-      if (const auto why = capacity.why_shard_waits(row); !why.empty())
+      if (const auto why = capacity.why_shard_waits(row); !why.empty()) {
         shard.why += "; " + why;
+        if (!needs_operator(shard.waits_for) && !capacity.why_replicas_stopped(row).empty())
+          shard.waits_for = shard_wait::operator_action;
+      }
   }
   if (out.split.shards != 0)
     out.split = split_step_of(keyspace, out, view, capacity);

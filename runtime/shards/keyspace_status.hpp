@@ -4,6 +4,7 @@
 
 #include "runtime/shards/shard_health.hpp"
 #include "runtime/shards/shard_map.hpp"
+#include "runtime/shards/wait_text.hpp"
 
 namespace quorate {
 
@@ -16,6 +17,7 @@ struct shard_placement {
   bool available = false;            ///< a majority of `members` is in the cluster and heard
   std::string why;                   ///< what it waits for; empty if it is stable and available
   shard_health health = {};          ///< empty unless the status was made from a view
+  shard_wait waits_for = shard_wait::nothing;  ///< `why` for programs
 };
 
 struct split_status {

@@ -5,44 +5,51 @@
 
 #include "actors/errors.hpp"
 #include "actors/wording.hpp"
+#include "runtime/messages/error_detail.hpp"
 
-#include <charconv>
 #include <cstdint>
 #include <string>
 
 namespace quorate {
 
-/// The reason with which a sealed parent ends its streams. Their code is `moved`.
+/// Release 0.5 recognizes the two errors below by these texts, which therefore must not change.
 inline constexpr std::string_view shard_was_split = "the shard was split; its children continue the stream";
+inline constexpr std::string_view shard_count_mark = "name the count: shards=";
 
-/// Returns the refusal of a request that has named the count `named` (0: none) instead of `shards`.
-[[nodiscard]] inline failure other_shard_count(std::string_view keyspace, std::uint32_t named,
-                                               std::uint32_t shards) {
-  const auto count = std::to_string(shards);
-  return {errc::precondition_failed,
-          "keyspace " + quorate::quoted(keyspace) + " has " + count + (shards == 1 ? " shard" : " shards") +
-              (named == 0 ? " since it was split, so a shard's number alone is ambiguous"
-                          : ", not " + std::to_string(named)) +
-              "; the request was not executed. Choose the shard among these, and name the count: shards=" +
-              count};
+/// The error with which a sealed parent ends its streams. Its code is `moved`.
+[[nodiscard]] inline payload shard_split_error() {
+  return with_detail(std::string{shard_was_split}, {error_reason::shard_was_split});
 }
 
-/// Checks the count that a request names with a shard. Only a keyspace that was never split accepts 0, which is none.
-[[nodiscard]] inline status check_shard_count(std::string_view keyspace, std::uint32_t named,
-                                              std::uint32_t shards, std::uint32_t split_from) {
+/// Returns the refusal of a request that has named the count `named` (0: none) instead of `shards`. Its code is
+/// `precondition_failed`.
+[[nodiscard]] inline payload other_shard_count(std::string_view keyspace, std::uint32_t named,
+                                               std::uint32_t shards) {
+  const auto count = std::to_string(shards);
+  auto text = "keyspace " + quorate::quoted(keyspace) + " has " + count +
+              (shards == 1 ? " shard" : " shards") +
+              (named == 0 ? " since it was split, so a shard's number alone is ambiguous"
+                          : ", not " + std::to_string(named)) +
+              "; the request was not executed. Choose the shard among these, and " +
+              std::string{shard_count_mark} + count;
+  return with_detail(std::move(text), {error_reason::other_shard_count, shards});
+}
+
+/// Returns the refusal unless a request names the right count with a shard. Only a keyspace that was never split
+/// accepts 0, which is none.
+[[nodiscard]] inline std::optional<payload> check_shard_count(std::string_view keyspace, std::uint32_t named,
+                                                              std::uint32_t shards,
+                                                              std::uint32_t split_from) {
   if (named == shards || (named == 0 && split_from == 0))
     return {};
   return other_shard_count(keyspace, named, shards);
 }
 
 /// Returns the current count if the error is from `other_shard_count`, and otherwise 0.
-[[nodiscard]] inline std::uint32_t shard_count_in(errc code, std::string_view why) {
-  constexpr std::string_view mark = "name the count: shards=";
-  const auto at = code == errc::precondition_failed ? why.rfind(mark) : std::string_view::npos;
-  std::uint32_t shards = 0;
-  if (at != std::string_view::npos)
-    std::from_chars(why.data() + at + mark.size(), why.data() + why.size(), shards);
-  return shards;
+[[nodiscard]] inline std::uint32_t shard_count_in(errc code, const payload& why) {
+  return code == errc::precondition_failed && has_reason(why, error_reason::other_shard_count)
+             ? detail_of(why).shards
+             : 0;
 }
 
 }  // namespace quorate

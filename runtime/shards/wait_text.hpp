@@ -1,28 +1,65 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The words by which a shard's status says that it waits. `quorate doctor` looks for them, also in the status from
-// nodes of earlier releases, so they must not change.
+// What a shard waits for: as a value for programs, and in the words of its status. The `quorate` command of releases
+// up to 0.5 looks for these words, so they must not change.
 // Internal header: it may change in any release.
 #pragma once
 
+#include <algorithm>
+#include <array>
+#include <cstdint>
 #include <string>
 #include <string_view>
 
 namespace quorate {
 
+enum class shard_wait : std::uint8_t {
+  nothing,
+  progress,         ///< a step that finishes by itself
+  repair,           ///< only a stopped or quarantined replica
+  operator_action,  ///< a node to be started or added, disk space, or a recovery
+  replica_node,     ///< one more node, because the shard has too few replicas
+};
+
+/// The values of the field "waits_for".
+inline constexpr std::array<std::string_view, 5> shard_wait_names{"nothing", "progress", "repair", "operator",
+                                                                  "replica_node"};
+
+[[nodiscard]] constexpr std::string_view to_string(shard_wait wait) {
+  return shard_wait_names[static_cast<std::size_t>(wait)];
+}
+
+/// A name from a later release counts as progress.
+[[nodiscard]] inline shard_wait shard_wait_named(std::string_view name) {
+  const auto found = std::ranges::find(shard_wait_names, name);
+  return found == shard_wait_names.end() ? shard_wait::progress
+                                         : static_cast<shard_wait>(found - shard_wait_names.begin());
+}
+
+[[nodiscard]] constexpr bool needs_operator(shard_wait wait) {
+  return wait == shard_wait::operator_action || wait == shard_wait::replica_node;
+}
+
 inline constexpr std::string_view waiting_words = "waiting for ";
 /// The only thing that a shard waits for and that comes without an operator.
 inline constexpr std::string_view awaited_plan = "a plan";
+inline constexpr std::string_view awaited_node = "a node that can take one";
+inline constexpr std::string_view replica_fault_words = "the replica on";
+inline constexpr std::string_view restoring_words = "being restored";
 
 [[nodiscard]] inline std::string waiting_for(std::string_view what) {
   return std::string{waiting_words}.append(what);
 }
 
-/// Whether any part of `why` waits for something that only an operator can provide.
-[[nodiscard]] inline bool needs_operator(std::string_view why) {
+/// Returns what the status from a node of a release up to 0.5 means, which lacks the field "waits_for".
+[[nodiscard]] inline shard_wait wait_in_released_text(std::string_view why) {
+  if (why.find(awaited_node) != std::string_view::npos)
+    return shard_wait::replica_node;
   for (auto at = why.find(waiting_words); at != std::string_view::npos; at = why.find(waiting_words, at + 1))
     if (!why.substr(at + waiting_words.size()).starts_with(awaited_plan))
-      return true;
-  return false;
+      return shard_wait::operator_action;
+  return why.empty()                            ? shard_wait::nothing
+         : why.starts_with(replica_fault_words) ? shard_wait::repair
+                                                : shard_wait::progress;
 }
 
 }  // namespace quorate

@@ -92,7 +92,7 @@ host_addresses name_lookup::find(const std::string& host, std::chrono::milliseco
   }
   std::unique_lock own{asked->mutex};
   if (!asked->changed.wait_for(own, within, [&] { return asked->result.has_value(); }))
-    return failure{errc::io_failed,
+    return failure{errc::unknown_outcome,
                    "is not resolved yet: no DNS response within " + std::to_string(within.count()) + " ms"};
   auto result = *asked->result;
   own.unlock();

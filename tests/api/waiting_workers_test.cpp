@@ -102,7 +102,7 @@ struct doubling_keyspace final : backend {
     const auto last = static_cast<std::uint32_t>(cursors.size()) - 1;
     return position == 11 ? last : position == 3 ? last / 2 : 0;
   }
-  [[nodiscard]] status check(const shard_selector& to) const {
+  [[nodiscard]] std::optional<payload> check(const shard_selector& to) const {
     return check_shard_count("accounts", to.shards, static_cast<std::uint32_t>(cursors.size()), 1);
   }
   void split() {
@@ -113,7 +113,7 @@ struct doubling_keyspace final : backend {
   void submit(std::vector<request> requests) override {
     for (const auto& one : requests) {
       if (const auto wrong = check(one.shards)) {
-        one.done({wrong->code, payload{wrong->message}});
+        one.done({errc::precondition_failed, *wrong});
         continue;
       }
       const auto claim = parse_effects_request(one.body.view().substr(1)).value().consume();
@@ -132,7 +132,7 @@ struct doubling_keyspace final : backend {
   std::uint64_t follow_shard(const shard_selector& to, service_id, std::uint64_t, follower receive) override {
     feed_part part;
     if (const auto wrong = check(to))
-      part = {{}, {}, wrong->code, payload{wrong->message}};
+      part = {{}, {}, errc::precondition_failed, *wrong};
     for (const auto position :
          part.code == errc::ok ? positions_of(to.shard) : std::vector<std::uint64_t>{}) {
       effect_wire::Event event;
@@ -170,7 +170,7 @@ struct sealed_keyspace final : backend {
     }
     receive(part);
     if (const auto wrong = check_shard_count("accounts", to.shards, 2, 1))
-      receive({{}, {}, wrong->code, payload{wrong->message}});
+      receive({{}, {}, errc::precondition_failed, *wrong});
     return 0;
   }
   void describe(const std::string&, std::function<void(const keyspace_description&)> done) override {

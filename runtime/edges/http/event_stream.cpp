@@ -91,7 +91,7 @@ bool event_stream::next(std::string& out) {
   }
   if (idle && end_) {
     out += "event: error\n";
-    append_event(out, "", error_answer(end_->first, end_->second.view()).body);
+    append_event(out, "", detailed_error_answer(end_->first, end_->second).body);
     return false;
   }
   if (!out.empty())

@@ -58,9 +58,14 @@ http_answer error_answer(http_error error, std::string_view message, std::string
 }
 
 http_answer error_answer(errc code, std::string_view message) {
-  if (const auto shards = shard_count_in(code, message); shards != 0)
-    return error_answer(http_error::precondition_failed, message, R"("shards":)" + std::to_string(shards));
   return error_answer(http_error_of(code), display_text(code, message.empty() ? sentence_of(code) : message));
+}
+
+http_answer detailed_error_answer(errc code, const payload& message) {
+  if (const auto shards = shard_count_in(code, message); shards != 0)
+    return error_answer(http_error::precondition_failed, message.view(),
+                        R"("shards":)" + std::to_string(shards));
+  return error_answer(code, message.view());
 }
 
 http_answer too_large_answer(std::string_view what, std::string_view limit, std::size_t bytes) {

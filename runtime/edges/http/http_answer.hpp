@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/errors.hpp"
+#include "actors/payload.hpp"
 #include "runtime/edges/http/http_errors.hpp"
 #include "runtime/edges/http/http_headers.hpp"
 #include "runtime/edges/http/http_methods.hpp"
@@ -34,6 +35,9 @@ struct http_answer {
 
 /// The same for a failure of the cluster; where `message` is empty, with a sentence of ours.
 [[nodiscard]] http_answer error_answer(errc code, std::string_view message);
+
+/// The same with the fields of the message's error_detail.
+[[nodiscard]] http_answer detailed_error_answer(errc code, const payload& message);
 
 /// The code in an answer that `error_answer` has made; "ok" for any other.
 [[nodiscard]] std::string error_code_of(const http_answer& answer);

@@ -99,7 +99,7 @@ void http_loop::pass(feed_part part) {
       return;  // the stream ends with this
     s.open = stream;
     if (part.code != errc::ok) {
-      connection->answer(s.slot, error_answer(part.code, part.why.view()));
+      connection->answer(s.slot, detailed_error_answer(part.code, part.why));
     } else {
       stream->add(std::move(part));
       http_answer answer;

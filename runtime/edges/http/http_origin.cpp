@@ -62,8 +62,9 @@ void http_origin::convert(const client_reply& reply) {
 }
 
 http_answer http_origin::response_to(const client_reply& reply) const {
-  return answer_ && reply.code == errc::ok ? answer_(reply.body.view())
-                                           : answer_of(page_, reply, loop_.options().node);
+  if (reply.code != errc::ok)
+    return detailed_error_answer(reply.code, reply.body);
+  return answer_ ? answer_(reply.body.view()) : answer_of(page_, reply, loop_.options().node);
 }
 
 void http_origin::respond(request_result& result) {

@@ -242,7 +242,7 @@ void client_service::on(client_commands& msg) {
     if (code == errc::ok)
       one.who = who, good.commands.push_back(std::move(one));
     else if (code == errc::overloaded && may_.lag.pace == member_pace::lagging)
-      bad.push_back({one.id, code, payload{lag_errors::lagging(may_.lag.lag)}});
+      bad.push_back({one.id, code, lag_errors::lagging(may_.lag.lag)});
     else
       bad.push_back({one.id, code, {}});
   }

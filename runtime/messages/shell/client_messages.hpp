@@ -10,6 +10,7 @@
 #include "runtime/messages/shell/type_ids.hpp"
 #include "runtime/messages/shell/version_range.hpp"
 #include "runtime/routing/shell/type_ids.hpp"
+#include "runtime/shards/error_detail_codec.hpp"
 
 #include <caf/typed_actor.hpp>
 
@@ -133,6 +134,27 @@ struct client_dialled {
 /// Local to a client: there are new submissions, or it is to close.
 struct client_wake {};
 
+/// Writes or reads the details of the errors in `list`. \pre they are the last values in the frame
+template <binary_inspector Inspector, class List>
+bool apply_error_details(Inspector& f, List& list) {
+  for (auto& one : list) {
+    if (one.code == errc::ok)
+      continue;
+    auto detail = detail_of(one.body);
+    auto reason = static_cast<std::uint8_t>(detail.reason);
+    if constexpr (Inspector::is_loading) {
+      const auto is_present = f.remaining() != 0;
+      if (is_present && !(f.apply(reason) && f.apply(detail.shards)))
+        return false;
+      detail.reason = error_reason{reason};
+      attach_received_detail(one.code, one.body, is_present ? std::optional{detail} : std::nullopt);
+    } else if (!f.apply(reason) || !f.apply(detail.shards)) {
+      return false;
+    }
+  }
+  return true;
+}
+
 template <class Inspector>
 bool inspect(Inspector& f, client_hello& x) {
   return inspect_extended(f, x, std::tuple{f.field("version_max", x.version_max)},
@@ -160,7 +182,7 @@ bool inspect(Inspector& f, client_commands& x) {
 template <class Inspector>
 bool inspect(Inspector& f, client_results& x) {
   if constexpr (binary_inspector<Inspector>)
-    return f.apply(x.node) && f.apply(x.boot) && apply_list(f, x.list);
+    return f.apply(x.node) && f.apply(x.boot) && apply_list(f, x.list) && apply_error_details(f, x.list);
   else
     return f.object(x).fields(f.field("node", x.node), f.field("boot", x.boot), f.field("list", x.list));
 }
@@ -213,7 +235,10 @@ bool inspect(Inspector& f, client_answers::entry& x) {
 }
 template <class Inspector>
 bool inspect(Inspector& f, client_answers& x) {
-  return f.object(x).fields(f.field("list", x.list));
+  if constexpr (binary_inspector<Inspector>)
+    return f.apply(x.list) && apply_error_details(f, x.list);
+  else
+    return f.object(x).fields(f.field("list", x.list));
 }
 
 }  // namespace quorate

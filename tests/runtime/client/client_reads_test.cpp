@@ -36,7 +36,7 @@ TEST_CASE("a query that a node reports as running goes to no other node until th
     CHECK(reads.take().asks.at(0).node != first.node);
   }
   SUBCASE("the node's deadline is final") {
-    const payload why{std::string{query_notice::deadline_text}};
+    const auto why = query_notice::deadline_error();
     reads.on(first.node, {first.id, query_notice::code, why}, now);
     CHECK(reads.take().results.at(0).code == errc::overloaded);
   }

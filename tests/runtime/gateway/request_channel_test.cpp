@@ -247,7 +247,7 @@ TEST_CASE("a command is sent again only if the node has refused it on arrival") 
   p.channel.deliver({{.id = p.only_request(1s).id, .code = errc::overloaded, .body = {}, .routed = p.now}});
   CHECK(writer.code() == errc::overloaded);
   const auto& reader = p.submit(request_kind::read);
-  p.answer(p.only_request(), errc::overloaded, std::string{query_notice::deadline_text});
+  p.channel.deliver({{p.only_request().id, errc::overloaded, query_notice::deadline_error()}});
   CHECK(reader.code() == errc::overloaded);
   CHECK(p.turn(1s).empty());
 }

@@ -159,7 +159,7 @@ TEST_CASE("a shard's number counts only with the current number of shards") {
     CHECK(r.barrier(2) == !one.is_accepted);
     CHECK(r.called().empty() == !one.is_accepted);
     CHECK(r.answers() == (one.is_accepted ? "" : "1 precondition_failed"));
-    CHECK(shard_count_in(r.last_reply.code, r.last_reply.body.view()) == (one.is_accepted ? 0U : 4U));
+    CHECK(shard_count_in(r.last_reply.code, r.last_reply.body) == (one.is_accepted ? 0U : 4U));
     r.submit(request_for(2, "a", request_kind::read));
     CHECK(!r.called().empty());
   }

@@ -262,7 +262,7 @@ TEST_CASE("a shard of the new count is the child, and only a node can name a par
   REQUIRE(r.turn() == "g1 write 3");
   r.answer_write(3, errc::no_such_keyspace);
   CHECK(r.turn() == "3 precondition_failed");
-  CHECK(shard_count_in(errc::precondition_failed, r.body.view()) == 2);
+  CHECK(shard_count_in(errc::precondition_failed, r.body) == 2);
 }
 
 TEST_CASE("a stream of a key continues in the child behind its last row, with its credits") {
@@ -271,7 +271,7 @@ TEST_CASE("a stream of a key continues in the child behind its last row, with it
   REQUIRE(r.turn() == "g1 from 3");
   r.send_rows(1, {3, 4});
   REQUIRE(r.turn() == "row 3, row 4");
-  const feed_part sealed{{}, {}, errc::moved, payload{std::string{shard_was_split}}};
+  const feed_part sealed{{}, {}, errc::moved, shard_split_error()};
   SUBCASE("the parent reports the seal") {
     r.core.update(routes_with(2));
     CHECK(r.turn() == "");
@@ -322,7 +322,7 @@ TEST_CASE("a stream of a whole shard ends with the new count") {
   REQUIRE(r.turn() == "g1 from 3");
   r.core.update(routes_with(2));
   CHECK(r.turn() == "end precondition_failed");
-  CHECK(shard_count_in(errc::precondition_failed, r.body.view()) == 2);
+  CHECK(shard_count_in(errc::precondition_failed, r.body) == 2);
 }
 
 TEST_CASE("a drop ends the streams at a parent") {

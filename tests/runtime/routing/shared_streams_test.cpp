@@ -295,8 +295,7 @@ TEST_CASE("parked streams go on by their keys after a split, and share a subscri
   w.settle();
   REQUIRE(w.subscriptions.size() == 1);
 
-  const auto wrong = other_shard_count("k", 1, 2);
-  feed_part last{w.subscriptions.begin()->first, {}, wrong.code, payload{wrong.message}};
+  feed_part last{w.subscriptions.begin()->first, {}, errc::precondition_failed, other_shard_count("k", 1, 2)};
   REQUIRE(w.streams.take(last));
   w.publish("3");
   w.carry_out();

@@ -17,10 +17,9 @@ http_answer grant_answer(const std::string& keyspace, const effect_wire::Request
   effect_wire::Grant grant;
   if (!grant.ParseFromString(std::string{body}))
     return unreadable_answer();
-  if (grant.other_shards()) {
-    const auto wrong = other_shard_count(keyspace, request.shards(), grant.shards());
-    return error_answer(wrong.code, wrong.message);
-  }
+  if (grant.other_shards())
+    return detailed_error_answer(errc::precondition_failed,
+                                 other_shard_count(keyspace, request.shards(), grant.shards()));
   if (request.remove())
     return {.body = "{}"};
   if (grant.has_unknown_type())

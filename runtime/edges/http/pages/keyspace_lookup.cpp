@@ -58,7 +58,7 @@ std::optional<http_answer> read_shard(const page_request& asked, const keyspace_
     return bad_parameter(*fault);
   if (const auto wrong = check_shard_count(settings.name(), static_cast<std::uint32_t>(named),
                                            settings.shards(), has_shard ? settings.split_from() : 0))
-    return error_answer(wrong->code, wrong->message);
+    return detailed_error_answer(errc::precondition_failed, *wrong);
   if (!has_shard)
     return std::nullopt;
   std::uint64_t number = 0;
