@@ -30,6 +30,11 @@ void read_metrics(const std::string& page, node_report& report) {
   }
 }
 
+/// `page` is the response to GET /cluster, which may be an error.
+bool is_loading(const nlohmann::json& page) {
+  return page.is_object() && text_of(page, "loading") == "true" && text_of(page, "founded") != "true";
+}
+
 void query_node(common settings, node_report& report) {
   settings.nodes = endpoint_text(report.address);
   try {
@@ -39,8 +44,10 @@ void query_node(common settings, node_report& report) {
     };
     const auto response = get("/cluster");
     report.rejected = response.status == 401 || response.status == 403;
-    if (response.status != 200)
+    if (response.status != 200) {
+      report.loading = is_loading(nlohmann::json::parse(response.body, nullptr, false));
       throw refused{response};
+    }
     auto view = parse_object(response.body);
     if (!view.contains("node") || !view.contains("log"))
       throw std::runtime_error{"this is not a Quorate node"};
@@ -58,6 +65,7 @@ void query_node(common settings, node_report& report) {
       report.waiting_keyspaces = parse_waiting_keyspaces(listing);
       report.keyspace_listing = listing;
     }
+    report.loading = is_loading(view);
     report.view = std::move(view);
   } catch (const std::exception& e) {
     report.error = e.what();

@@ -33,6 +33,29 @@ bool may_share_lineage(const json& one, const json& other) {
   return !one.contains("lineage") || !other.contains("lineage") || one["lineage"] == other["lineage"];
 }
 
+struct reported_change {
+  std::string text;
+  std::string node;
+  bool is_copying = false;
+};
+
+std::vector<reported_change> changes_in(const json& view) {
+  std::vector<reported_change> changes;
+  const auto& steps = list_of(view, "change_steps");
+  for (const auto& change : list_of(view, "changes")) {
+    const auto text = change.is_string() ? change.get<std::string>() : change.dump();
+    if (const auto i = changes.size(); i < steps.size()) {
+      changes.push_back({text, text_of(steps[i], "node"), text_of(steps[i], "step") == "copying"});
+    } else {
+      // Nodes up to version 0.5 report only "VERB NODE: STEP, DETAIL".
+      const auto request = text.substr(0, text.find(':'));
+      changes.push_back(
+          {text, request.substr(request.rfind(' ') + 1), text.find(": copying,") != std::string::npos});
+    }
+  }
+  return changes;
+}
+
 class examination {
 public:
   examination(const std::vector<node_report>& reports, const diagnosis_limits& limits)
@@ -40,6 +63,7 @@ public:
 
   std::vector<finding> run() {
     diagnose_histories(reports_, findings_);
+    check_loading();
     check_membership();
     if (reference_ != nullptr) {
       for (const auto& member : list_of(reference_->view, "members"))
@@ -79,10 +103,18 @@ private:
     return at == nodes_.end() ? nullptr : *at;
   }
 
+  /// Such a node is silent to its peers, but must be neither restarted nor replaced.
+  void check_loading() {
+    for (const auto& report : reports_)
+      if (report.loading)
+        add({"loading", report.name(), report.name() + " is starting: it is loading its data",
+             wait_for_loading({report.name()})});
+  }
+
   /// Selects the nodes that belong to the reference node's cluster.
   void check_membership() {
     for (const auto& report : reports_) {
-      if (!report.responded())
+      if (!report.responded() || report.loading)
         continue;
       const auto name = report.name();
       if (report.view.value("fenced", false)) {
@@ -97,7 +129,8 @@ private:
       } else if (reference_ == nullptr || !report.view.value("founded", false)) {
         const auto* entry = reference_ == nullptr ? nullptr : entry_for(reference_->view, "name", name);
         add({"membership", name, name + " is not part of a cluster: " + text_of(report.view, "reason"),
-             text_of(report.view, "reason").starts_with("restoring")
+             // Nodes up to version 0.5 lack the field.
+             report.view.value("restoring", text_of(report.view, "reason").starts_with("restoring"))
                  ? "Wait for the restore, and check that its target is available."
              : entry == nullptr ? "Start all configured members to bootstrap, or start it with --join."
              : !reference_->view.value("majority", false)
@@ -147,7 +180,7 @@ private:
     const auto has_other_history = std::ranges::any_of(reports_, [&](const node_report& report) {
       return report.name() == name && histories_differ(reference_->view, report.view);
     });
-    if (!cut_off.empty() && !found("fenced", name) && !has_other_history)
+    if (!cut_off.empty() && !found("fenced", name) && !found("loading", name) && !has_other_history)
       add({"unreachable", name, name + " is unreachable from " + listed(cut_off),
            own != nullptr || seen
                ? "It is running: check the network and the certificates between the peer ports."
@@ -192,18 +225,29 @@ private:
     const auto voters = list_of(reference_->view, "members").size();
     const auto available = voters_up_ - voters_lagging_;
     const auto count = std::to_string(available) + " of " + std::to_string(voters) + " members are available";
+    // A loading node that is known only by an address may be any member.
+    std::vector<std::string> loading;
+    for (const auto& report : reports_)
+      if (report.loading &&
+          std::ranges::none_of(list_of(reference_->view, "observers"),
+                               [&](const json& one) { return text_of(one, "name") == report.name(); }))
+        loading.push_back(report.name());
+    const auto is_enough = (voters_up_ + loading.size()) * 2 > voters;
     if (voters_up_ * 2 <= voters)
       add({"majority", "", "there is no majority, so writes fail: " + count,
-           "Start the missing members. If their disks are lost for good, recover with node_runtime "
-           "--force-new-epoch."});
+           loading.empty()
+               ? "Start the missing members. If their disks are lost for good, recover with node_runtime "
+                 "--force-new-epoch."
+               : (is_enough ? "" : "Start the missing members. ") + wait_for_loading(loading)});
     else if (voters_lagging_ > 0 && available * 2 <= voters + 2)
       add({"tolerance", "",
            "no failure tolerance is left: " + count + ", and the next failure may stop writes",
            "Let the lagging members catch up before any restart or upgrade."});
     else if ((voters_up_ - 1) * 2 <= voters)
       add({"tolerance", "", "no failure tolerance is left: " + count + ", and the next failure stops writes",
-           voters_up_ < voters ? "Bring back or replace the missing members before any restart or upgrade."
-                               : "Grow the cluster to three members: start nodes with --join.",
+           !loading.empty() && voters_up_ + loading.size() >= voters ? wait_for_loading(loading)
+           : voters_up_ < voters ? "Bring back or replace the missing members before any restart or upgrade."
+                                 : "Grow the cluster to three members: start nodes with --join.",
            voters == 1});
   }
 
@@ -308,7 +352,7 @@ private:
 
   void check_endpoints() {
     for (const auto& report : reports_) {
-      if (report.responded())
+      if (report.responded() || report.loading)
         continue;
       const auto name = report.name();
       const auto* entry = reference_ == nullptr ? nullptr : entry_for(reference_->view, "name", name);
@@ -360,20 +404,28 @@ std::vector<finding> diagnose(const std::vector<node_report>& reports, const dia
   return examination{reports, limits}.run();
 }
 
-std::set<std::string> pending_changes(const std::vector<node_report>& reports) {
+std::set<std::string> pending_changes(const std::vector<node_report>& reports, bool with_copying) {
   std::set<std::string> changes;
+  std::set<std::string> nodes;
   for (const auto& report : reports)
-    for (const auto& change : list_of(report.view, "changes"))
-      changes.insert(change.is_string() ? change.get<std::string>() : change.dump());
+    for (auto& change : changes_in(report.view)) {
+      nodes.insert(change.node);
+      if (with_copying || !change.is_copying)
+        changes.insert(std::move(change.text));
+    }
   // A node that was admitted, but whose coordinator has given up or restarted.
   for (const auto& report : reports)
     for (const auto& node : list_of(report.view, "observers"))
-      if (const auto name = " " + text_of(node, "name") + ":";
-          text_of(node, "purpose") == "joining" &&
-          std::ranges::none_of(
-              changes, [&](const std::string& change) { return change.find(name) != std::string::npos; }))
-        changes.insert("add" + name + " admitted, but not yet a member");
+      if (const auto name = text_of(node, "name");
+          text_of(node, "purpose") == "joining" && !nodes.contains(name))
+        changes.insert("add " + name + ": admitted, but not yet a member");
   return changes;
+}
+
+std::string wait_for_loading(const std::vector<std::string>& nodes) {
+  return "Wait for " + listed(nodes) +
+         " to finish loading; a restart would begin that again. If it takes long, check the disk and the "
+         "log.";
 }
 
 std::string span_text(std::uint64_t seconds) {

@@ -33,8 +33,13 @@ struct diagnosis_limits {
 [[nodiscard]] std::vector<finding> diagnose(const std::vector<node_report>& reports,
                                             const diagnosis_limits& limits);
 
-/// Returns the reconfigurations in progress, each with its current step.
-[[nodiscard]] std::set<std::string> pending_changes(const std::vector<node_report>& reports);
+/// Returns the reconfigurations in progress, each with its current step. `with_copying`: also those that wait
+/// only for shards to be copied.
+[[nodiscard]] std::set<std::string> pending_changes(const std::vector<node_report>& reports,
+                                                    bool with_copying = true);
+
+/// The remedy for anything that only lacks these nodes, which are loading their data.
+[[nodiscard]] std::string wait_for_loading(const std::vector<std::string>& nodes);
 
 /// "expires on …" or "expired on …".
 [[nodiscard]] std::string expiry_text(std::int64_t expiry);

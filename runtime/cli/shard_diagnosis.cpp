@@ -37,6 +37,9 @@ public:
   shard_examination(const node_report& reference, const std::vector<const node_report*>& nodes,
                     const std::vector<node_report>& all)
       : has_majority_(reference.view.value("majority", true)) {
+    for (const auto& report : all)
+      if (report.loading)
+        loading_.insert(report.name());
     for (const auto* list : {"members", "observers"})
       for (const auto& node : list_of(reference.view, list)) {
         const auto name = text_of(node, "name");
@@ -196,7 +199,9 @@ private:
       return;
     auto remedy = "Start the missing nodes. If their disks are lost for good, run quorate keyspace recover " +
                   keyspace_ + ", or quorate keyspace restore " + keyspace_ + " DIR.";
-    if (!has_majority_)
+    if (!missing.empty() && std::ranges::includes(loading_, missing))
+      remedy = wait_for_loading({missing.begin(), missing.end()});
+    else if (!has_majority_)
       remedy = "Bring back the cluster's majority first; no shard can be recovered or restored without it.";
     else if (!halted.empty())
       remedy =
@@ -241,7 +246,10 @@ private:
   void report_replicas(const keyspace_info& keyspace, const std::string& node, const std::string& state,
                        const std::string& shards) {
     const auto wait = "Stop no other node until quorate keyspace show " + keyspace_ + " --wait=10m returns.";
-    if (state == "unreachable")
+    if (state == "unreachable" && loading_.contains(node))
+      fail("shard_replica", node, node + " is loading its data, with a replica of " + shards,
+           wait_for_loading({node}));
+    else if (state == "unreachable")
       fail("shard_replica", node, node + " is unreachable, with a replica of " + shards,
            "Start it or repair its links, or " + rebuild_advice(node, keyspace));
     else if (state == "gone")
@@ -325,6 +333,7 @@ private:
   bool has_majority_;  ///< group 0, without which no replica can be moved or replaced
   bool all_up_ = true;
   std::set<std::string> up_;
+  std::set<std::string> loading_;
   std::set<std::string> holders_;             ///< the nodes that are up and take replicas
   std::map<std::string, std::string> zones_;  ///< by node
   std::string keyspace_;                      ///< that the next finding is about

@@ -46,6 +46,11 @@ struct replica_stats {
   /// Since its start, it has not yet reached the position that the other members first reported.
   bool catching_up = false;
   std::uint64_t backlog = 0;  ///< batches that are logged and not yet executed
+  struct change_step {
+    std::string node;  ///< that the change is about, if any
+    std::string step;
+  };
+  std::vector<change_step> change_steps = {};  ///< `changes` for programs, in the same order
 };
 QUORATE_LOCAL_MESSAGE(replica_stats, node)
 

@@ -202,14 +202,15 @@ std::optional<change_status> change_desk::look_up(std::string_view id) const {
   return result == results_.end() ? std::nullopt : std::optional{*result};
 }
 
-std::vector<std::string> change_desk::under_way() const {
-  std::vector<std::string> out;
+void change_desk::report_under_way(replica_stats& out) const {
   // An automatic replacement is offered again and again, and counts only once it has passed its checks.
   for (const auto& w : wishes_)
-    if (!w.asked.what.automatic || w.proposal || w.at != stage::admitting)
-      out.push_back(request_text(w.asked.what) + ": " + std::string{to_string(w.at)} +
-                    (w.detail.empty() ? "" : ", " + w.detail));
-  return out;
+    if (!w.asked.what.automatic || w.proposal || w.at != stage::admitting) {
+      const std::string step{to_string(w.at)};
+      out.changes.push_back(request_text(w.asked.what) + ": " + step +
+                            (w.detail.empty() ? "" : ", " + w.detail));
+      out.change_steps.push_back({w.asked.what.node.name, step});
+    }
 }
 
 // --- on its way ----------------------------------------------------------------------------------

@@ -88,8 +88,8 @@ public:
   [[nodiscard]] std::vector<std::string> new_disks(const wire::Epoch& record, time_point now) const {
     return planner_.new_disks(record, now);
   }
-  /// A sentence for each change under way.
-  [[nodiscard]] std::vector<std::string> under_way() const;
+  /// Adds a sentence and the step of each change under way.
+  void report_under_way(replica_stats& out) const;
   /// The change that was accepted under this ID, if it is running or among the latest results.
   [[nodiscard]] std::optional<change_status> look_up(std::string_view id) const;
 

@@ -372,7 +372,7 @@ void replica::publish_stats(out& o) {
   figures.epoch = roster_.record;
   figures.member = is_member();
   figures.closed = epochs_.closed_below().value;
-  figures.changes = desk_.under_way();
+  desk_.report_under_way(figures);
   figures.new_disks = desk_.new_disks(newest(), o.now());
   figures.backup_ms = cuts_.observed().saved().ms();
   figures.backup_bytes = cuts_.observed().saved().bytes();

@@ -214,3 +214,27 @@ class Systemd(unittest.TestCase):
             self.assertIn("shutdown timed out during a restart", n2.log())
             disk.release()
             wait_until_fenced(n2.start(), "forcibly reconfigured")
+
+
+class Doctor(unittest.TestCase):
+    def test_loading_nodes_are_waited_for(self):
+        with Cluster() as cluster:
+            n1, n2, n3 = nodes = cluster.start()
+            create_keyspace(n1, "users", shards=1, replicas=3)
+            store_long_value(nodes)
+            disk = HeldDisk(cluster, ".sst")
+            n1.start()
+            n2.start().wait_until_ready()
+
+            def assert_advice(*loading):
+                wait_until_loading(*loading)
+                wait_until("the loss", lambda: len(loading) == sum(
+                    not one["reachable"] for one in n1.ok("GET", "/cluster").json()["members"]))
+                problems = json.loads(cluster.cli("--json", "doctor").stdout)["problems"]
+                self.assertCountEqual([one["node"] for one in problems if one["check"] == "loading"],
+                                      [node.name for node in loading])
+                for one in problems:
+                    self.assertNotRegex(one["remedy"], "Start |force-new-epoch|replace|remove", one)
+
+            assert_advice(n3.start(**disk.variables))
+            assert_advice(n2.stop().start(**disk.variables), n3)
