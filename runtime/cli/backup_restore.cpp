@@ -12,6 +12,7 @@
 #include "runtime/cli/snapshot_verifier.hpp"
 #include "runtime/cli/transfer_progress.hpp"
 #include "runtime/cli/verbs.hpp"
+#include "runtime/shards/shard_ancestry.hpp"
 
 #include <algorithm>
 
@@ -52,6 +53,12 @@ void check_any_opens(const backups::target& place, const std::vector<backups::ca
     }
 }
 
+/// Returns the backup's shard that has the keys of one of `count` shards. \pre `count` descends from the backup's
+const auto& saved_ancestor(const saved_keyspace& saved, std::uint32_t shard, std::size_t count) {
+  return saved.shards[ancestor_shard(shard, static_cast<std::uint32_t>(count),
+                                     static_cast<std::uint32_t>(saved.shards.size()))];
+}
+
 /// The result refers to `backup`. Reading it checks every row, and that the snapshot is the one in the manifest.
 shard_content content_in_backup(const backups::backup_reader& backup, const saved_keyspace& saved,
                                 std::uint32_t shard) {
@@ -72,6 +79,15 @@ shard_content content_in_backup(const backups::backup_reader& backup, const save
                   name + " is a snapshot of another group or moment than the manifest says"};
           },
           divided};
+}
+
+/// The same for one of `count` shards. \pre `count` descends from the backup's
+shard_content content_for_shard(const backups::backup_reader& backup, const saved_keyspace& saved,
+                                std::uint32_t shard, std::uint32_t count) {
+  const auto saved_count = static_cast<std::uint32_t>(saved.shards.size());
+  auto content = content_in_backup(backup, saved, ancestor_shard(shard, count, saved_count));
+  content.shards = count == saved_count ? content.shards : count;
+  return content;
 }
 
 struct unwritten_copy : std::runtime_error {
@@ -171,32 +187,41 @@ public:
       verify_first(backup, "repair the backup, or restore its intact shards with --yes");
     for (const auto& saved : all)
       wait_for_nodes(saved);
-    if (std::ranges::count_if(all, [&](const auto& saved) { return check_survivors(saved); }) > 0)
-      verify_first(backup,
-                   "keep the surviving replicas with quorate keyspace recover, and repeat the command");
+    check_all_survivors(backup);
     for (auto why = advance(backup); !why.empty(); why = advance(backup))
       pause(why);
+    refresh();
+    for (const auto& saved : all)
+      count_unavailable(saved);
   }
 
   /// Returns the exit code.
   [[nodiscard]] int print_outcome(const std::string& name) const {
     table rows{{"KEYSPACE", "SHARDS"}};
     auto list = json::array();
-    for (const auto& [keyspace, shards] : restored_) {
-      rows.push_back({keyspace, std::to_string(shards.size())});
-      list.push_back({{"keyspace", keyspace}, {"shards", shards.size()}});
-    }
-    if (restored_.empty() && given_up_ == 0)
+    for (const auto& [keyspace, plan] : plans_)
+      if (!plan.restored.empty()) {
+        rows.push_back({keyspace, std::to_string(plan.restored.size())});
+        list.push_back({{"keyspace", keyspace}, {"shards", plan.restored.size()}});
+      }
+    if (list.empty() && unavailable_ == 0)
       print_note("nothing is left to restore; data that serves is never replaced");
     print_listing(args_.as_json(), json{{"name", name}, {"restored", list}}.dump(), rows);
-    if (given_up_ > 0)
-      print_note("still unavailable: " + count_text(given_up_, "shard") +
+    if (unavailable_ > 0)
+      print_note("still unavailable: " + count_text(unavailable_, "shard") +
                  "; repeat the command once the cause is removed, take them from another backup with "
                  "--keyspace=NAME, or give up their data with quorate keyspace recover NAME --empty");
-    return given_up_ == 0 ? done : failed;
+    return unavailable_ == 0 ? done : failed;
   }
 
 private:
+  /// Surviving replicas can bring a later split, so a keyspace may have more shards than in the backup.
+  struct keyspace_plan {
+    std::uint32_t count = 0;         ///< that the numbers below refer to
+    std::set<std::uint32_t> wanted;  ///< to upload and wait for
+    std::set<std::uint32_t> restored;
+  };
+
   void pause(const std::string& why) { poll_.pause(why, "repeat the command to continue the restore"); }
 
   /// Returns what the cluster lacks to give its current state, or an empty string.
@@ -234,7 +259,7 @@ private:
   /// Null if the keyspace has been dropped. Valid until the next refresh.
   [[nodiscard]] const keyspace_layout* current(const saved_keyspace& saved) const {
     const auto found = std::ranges::find(keyspaces_, saved.id, &keyspace_layout::id);
-    return found != keyspaces_.end() && found->shards.size() == saved.shards.size() ? &*found : nullptr;
+    return found != keyspaces_.end() && !found->info.dropping ? &*found : nullptr;
   }
 
   /// Another cluster or history can have reached the same index, but not with the same keyspaces and groups.
@@ -244,6 +269,10 @@ private:
       return false;
     return std::ranges::all_of(keyspaces_, [&](const keyspace_layout& now) {
       const auto saved = std::ranges::find(cut.keyspaces, now.id, &saved_keyspace::id);
+      // A later split has replaced all of its groups.
+      if (saved != cut.keyspaces.end() && now.shards.size() > saved->shards.size() &&
+          descends_from(now.shards.size(), saved->shards.size()))
+        return true;
       for (std::size_t i = 0; i < now.shards.size(); ++i) {
         const auto is_untouched =
             now.shards[i].lost && now.shards[i].group != 0U && now.info.shards[i].target.empty();
@@ -255,47 +284,94 @@ private:
     });
   }
 
-  void choose_shards(const saved_keyspace& saved) {
+  /// Plans the keyspace's restore, unless there is a plan for its present number of shards. Returns whether it did.
+  bool choose_shards(const saved_keyspace& saved) {
     const auto* now = current(saved);
-    if (now == nullptr || now->info.dropping)
-      return;
-    for (std::uint32_t shard = 0; shard < saved.shards.size(); ++shard) {
-      if (!now->shards[shard].lost && !now->shards[shard].restoring)
-        continue;
-      const auto& position = saved.shards[shard];
-      if (position.missing.empty()) {
-        wanted_[saved.name].insert(shard);
+    auto& plan = plans_[saved.name];
+    if (now == nullptr || now->shards.size() == plan.count)
+      return false;
+    const auto earlier = std::exchange(plan, {static_cast<std::uint32_t>(now->shards.size()), {}, {}});
+    if (!descends_from(plan.count, saved.shards.size())) {
+      print_note("the keyspace " + saved.name + " has " + count_text(plan.count, "shard") +
+                 ", which the backup's " + std::to_string(saved.shards.size()) +
+                 " cannot fill; restore it under another name with --keyspace and --as");
+      return false;
+    }
+    for (std::uint32_t shard = 0; shard < plan.count; ++shard) {
+      if (!now->shards[shard].lost && !now->shards[shard].restoring) {
+        if (descends_from(plan.count, earlier.count) &&
+            earlier.restored.contains(ancestor_shard(shard, plan.count, earlier.count)))
+          plan.restored.insert(shard);
         continue;
       }
-      given_up_ += position.is_gap ? 1U : 0U;
+      const auto& position = saved_ancestor(saved, shard, plan.count);
+      if (position.missing.empty()) {
+        plan.wanted.insert(shard);
+        continue;
+      }
       print_note("the backup lacks shard " + std::to_string(shard) + " of the keyspace " + saved.name + ": " +
                  position.missing +
                  (position.is_gap
                       ? ""
                       : "; finish that keyspace's own restore, or run quorate keyspace drop " + saved.name));
     }
+    return true;
+  }
+
+  /// The cluster's state decides the exit code, whatever the steps before have done or skipped.
+  void count_unavailable(const saved_keyspace& saved) {
+    const auto* now = current(saved);
+    if (now == nullptr)
+      return print_note("the keyspace " + saved.name + " has been dropped, and is not restored");
+    const auto& plan = plans_[saved.name];
+    const auto fits = descends_from(now->shards.size(), saved.shards.size());
+    for (std::uint32_t i = 0; i < now->shards.size(); ++i) {
+      // It had no data at the time of the backup either.
+      if (fits)
+        if (const auto& position = saved_ancestor(saved, i, now->shards.size());
+            !position.missing.empty() && !position.is_gap)
+          continue;
+      // With --wait=0, these may still be loading.
+      const auto is_sent = plan.count == now->shards.size() && plan.restored.contains(i);
+      const auto& shard = now->shards[i];
+      if (shard.lost || (!is_sent && (shard.restoring ? awaits_snapshot(*now, i) : shard.restorable)))
+        ++unavailable_;
+    }
   }
 
   void verify_first(const backups::backup_reader& backup, const std::string& remedy) {
-    for (const auto& saved : backup.contents().cut.keyspaces)
-      given_up_ += std::erase_if(wanted_[saved.name], [&](std::uint32_t shard) {
+    for (const auto& saved : backup.contents().cut.keyspaces) {
+      auto& plan = plans_[saved.name];
+      std::map<std::string, bool> is_damaged;  // by file, since several shards may share one
+      std::erase_if(plan.wanted, [&](std::uint32_t shard) {
         try {
-          const auto content = content_in_backup(backup, saved, shard);
-          transfer_progress progress{content.name, content.bytes, "verified"};
-          content.read([&](std::string_view piece) { progress.add(piece.size()); });
-          return false;
+          const auto content = content_for_shard(backup, saved, shard, plan.count);
+          const auto [file, is_new] = is_damaged.try_emplace(content.name, true);
+          if (is_new) {
+            transfer_progress progress{content.name, content.bytes, "verified"};
+            content.read([&](std::string_view piece) { progress.add(piece.size()); });
+            file->second = false;
+          }
+          return file->second;
         } catch (const std::runtime_error& e) {
           if (skips_shard(backup, saved.name, e))
             return true;
-          throw std::runtime_error{std::string{"nothing was restored: "} + e.what() + "; " + remedy};
+          throw std::runtime_error{outcome_so_far() + e.what() + "; " + remedy};
         }
       });
+    }
     poll_.restart();
+  }
+
+  [[nodiscard]] std::string outcome_so_far() const {
+    const auto is_begun =
+        std::ranges::any_of(plans_, [](const auto& one) { return !one.second.restored.empty(); });
+    return is_begun ? "the restore is incomplete: " : "nothing was restored: ";
   }
 
   /// Otherwise the first node would receive all shards.
   void wait_for_nodes(const saved_keyspace& saved) {
-    if (wanted_[saved.name].empty())
+    if (plans_[saved.name].wanted.empty())
       return;
     for (refresh(); args_.number("--wait") > 0 && current(saved) != nullptr; refresh()) {
       const auto needed =
@@ -311,19 +387,47 @@ private:
     }
   }
 
+  void check_all_survivors(const backups::backup_reader& backup) {
+    auto discards = false;
+    for (const auto& saved : backup.contents().cut.keyspaces) {
+      choose_shards(saved);
+      discards = check_survivors(saved) || discards;
+    }
+    if (discards)
+      verify_first(backup,
+                   "keep the surviving replicas with quorate keyspace recover, and repeat the command");
+  }
+
+  /// Whether replicas from before the disaster have brought the shard back.
+  [[nodiscard]] bool has_returned(const saved_keyspace& saved, const keyspace_layout& now,
+                                  std::uint32_t shard) {
+    const auto& state = now.shards[shard];
+    return !state.lost &&
+           (now.shards.size() == saved.shards.size()
+                ? state.group == saved.shards[shard].group
+                : state.parent != 0 && !state.restoring && !plans_[saved.name].restored.contains(shard));
+  }
+
   /// Nodes that have joined on their old directories bring replicas that are newer than the backup.
   /// Returns whether the restore will discard any.
   [[nodiscard]] bool check_survivors(const saved_keyspace& saved) {
-    auto discards = false;
     const auto* now = current(saved);
-    for (std::uint32_t i = 0; now != nullptr && i < saved.shards.size(); ++i) {
+    if (now == nullptr)
+      return false;
+    const auto& wanted = plans_[saved.name].wanted;
+    // After a split, the survivor may be a replica of the shard's parent.
+    std::optional<shard_sources> sources;
+    if (now->shards.size() != saved.shards.size() && !wanted.empty())
+      sources.emplace(args_.settings(), *now, survey_cluster(args_.settings()), true);
+    auto discards = false;
+    for (std::uint32_t i = 0; i < now->shards.size(); ++i) {
       const auto shard = "shard " + std::to_string(i) + " of the keyspace " + saved.name;
-      if (!now->shards[i].lost && now->shards[i].group == saved.shards[i].group)
+      if (has_returned(saved, *now, i))
         print_note(shard + " serves from surviving replicas, and may be newer than the backup");
-      discards = discards || (wanted_[saved.name].contains(i) && now->shards[i].lost &&
-                              !now->info.shards[i].target.empty());
+      discards = discards || (wanted.contains(i) && now->shards[i].lost &&
+                              (!now->info.shards[i].target.empty() || (sources && !sources->of(i).empty())));
       if (discards && !args_.has("--yes"))
-        throw std::runtime_error{"nothing was restored: " + shard +
+        throw std::runtime_error{outcome_so_far() + shard +
                                  " has a surviving replica, which may be newer than the backup; "
                                  "keep its writes with quorate keyspace recover, or discard them with --yes"};
     }
@@ -334,15 +438,15 @@ private:
   std::string advance(const backups::backup_reader& backup) {
     std::string why;
     refresh();
-    for (const auto& saved : backup.contents().cut.keyspaces) {
+    const auto& all = backup.contents().cut.keyspaces;
+    if (std::ranges::any_of(all, [&](const auto& saved) { return choose_shards(saved); }))
+      check_all_survivors(backup);
+    for (const auto& saved : all) {
       const auto* now = current(saved);
-      auto& shards = wanted_[saved.name];
-      if (now == nullptr || now->info.dropping)
+      auto& shards = plans_[saved.name].wanted;
+      if (now == nullptr)
         continue;
-      // Surviving replicas have brought these back.
-      std::erase_if(shards, [&](auto shard) {
-        return !now->shards[shard].lost && now->shards[shard].group == saved.shards[shard].group;
-      });
+      std::erase_if(shards, [&](auto shard) { return has_returned(saved, *now, shard); });
       const auto needs_upload =
           std::ranges::any_of(shards, [&](auto shard) { return awaits_snapshot(*now, shard); });
       if (auto obstacle = needs_upload ? upload(backup, saved) : ""; !obstacle.empty())
@@ -357,23 +461,25 @@ private:
   std::string upload(const backups::backup_reader& backup, const saved_keyspace& saved) {
     auto scoped = args_;
     scoped.values["name"] = {saved.name};
-    auto& shards = wanted_[saved.name];
+    auto& plan = plans_[saved.name];
     std::string why;
     try {
       shard_replacer replacer{scoped};
       const auto& now = replacer.keyspace();
       if (!now || now->id != saved.id)
         throw keyspace_rejected{"it was dropped during the restore"};
+      if (now->shards.size() != plan.count)
+        return "the keyspace " + saved.name + " has just been split";
       replacer.apply_replicas_option();
-      for (std::uint32_t shard = 0; shard < saved.shards.size(); ++shard)
-        if (shards.contains(shard) && awaits_snapshot(*now, shard))
+      for (std::uint32_t shard = 0; shard < plan.count; ++shard)
+        if (plan.wanted.contains(shard) && awaits_snapshot(*now, shard))
           if (auto obstacle = upload_shard(replacer, backup, saved, shard); !obstacle.empty())
             why = std::move(obstacle);
     } catch (const std::runtime_error& e) {
       why = "the keyspace " + saved.name + ": " + e.what();
       if (!may_pass_by_itself(e)) {
         print_note(std::exchange(why, {}));
-        given_up_ += std::exchange(shards, {}).size();
+        plan.wanted.clear();
       }
     }
     return why;
@@ -382,9 +488,10 @@ private:
   /// Like `upload`, but throws what concerns more than this shard.
   std::string upload_shard(shard_replacer& replacer, const backups::backup_reader& backup,
                            const saved_keyspace& saved, std::uint32_t shard) {
+    auto& plan = plans_[saved.name];
     try {
-      if (replacer.send(shard, content_in_backup(backup, saved, shard), saved.replicas) &&
-          restored_[saved.name].insert(shard).second)
+      if (replacer.send(shard, content_for_shard(backup, saved, shard, plan.count), saved.replicas) &&
+          plan.restored.insert(shard).second)
         poll_.restart();
     } catch (const keyspace_rejected&) {
       throw;
@@ -398,7 +505,7 @@ private:
         static_cast<void>(place_.list("", backups::listing::children));
         return why;
       }
-      given_up_ += wanted_[saved.name].erase(shard);
+      plan.wanted.erase(shard);
     }
     return {};
   }
@@ -409,10 +516,9 @@ private:
   keyspace_poll poll_;
   json view_;  ///< GET /cluster
   std::vector<keyspace_layout> keyspaces_;
-  std::map<std::string, std::set<std::uint32_t>> wanted_;  ///< by keyspace, the shards to upload and wait for
-  std::map<std::string, std::set<std::uint32_t>> restored_;
-  std::size_t given_up_ = 0;     ///< shards that stay without data
-  std::set<std::string> noted_;  ///< errors that have been printed
+  std::map<std::string, keyspace_plan> plans_;  ///< by keyspace
+  std::size_t unavailable_ = 0;                 ///< shards that are without data at the end
+  std::set<std::string> noted_;                 ///< errors that have been printed
 };
 
 }  // namespace

@@ -247,10 +247,12 @@ keyspace_layout shard_replacer::wait_for_replaced() {
 }
 
 void shard_replacer::finish(bool complete) {
-  if (complete && args_.number("--wait") > 0 && (failed_.empty() || !awaited_.empty())) {
-    const auto now = wait_for_replaced();
+  if (complete && (failed_.empty() || !awaited_.empty())) {
+    const auto waits = args_.number("--wait") > 0;
+    const auto now = waits ? wait_for_replaced() : current_layout();
+    // The keyspace may have been split meanwhile. Without a wait, the replaced shards may still be loading.
     for (std::uint32_t shard = 0; shard < now.shards.size(); ++shard)
-      if (now.shards[shard].restorable)
+      if (now.shards[shard].lost || (now.shards[shard].restorable && (waits || !awaited_.contains(shard))))
         failed_.insert(shard);
   }
   print_listing(args_.as_json(), json{{"keyspace", args_.text("name")}, {"restored", replaced_}}.dump(),

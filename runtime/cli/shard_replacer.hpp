@@ -60,7 +60,8 @@ public:
                std::uint32_t shards = 0);
   /// Throws unless a node would fill that shard from its ancestor's snapshot in `file`. Changes nothing.
   void check(std::uint32_t shard, const std::filesystem::path& file, std::uint32_t shards);
-  /// Prints the replaced shards. If the keyspace is `complete`, it first waits for them, and no others, as --wait says.
+  /// Prints the replaced shards. If the keyspace is `complete`, it first waits for them, and no others, as --wait says,
+  /// and throws if any shard has no data.
   void finish(bool complete);
 
 private:

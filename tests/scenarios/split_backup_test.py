@@ -2,8 +2,8 @@
 """Backups and recoveries of a keyspace that is being split."""
 import json
 
-from backup_rig import WAIT, BackupCase, create_keyspace
-from cluster import Cluster, Node, full_run_only, wait_until
+from backup_rig import WAIT, BackupCase, Exchange, create_keyspace, load_balancer, reply
+from cluster import Cluster, Node, Response, full_run_only, wait_until
 
 KEYS = [f"k{number}" for number in range(24)]
 
@@ -119,3 +119,49 @@ class Disasters(SplitCase):
             "available" in shards_of(node, "users")[shard] for node in (n1, n2) for shard in lost))
         self.run_cli("keyspace", "restore", "users", "before", "--yes")
         self.assert_whole(n1, "users")
+
+    def test_a_backup_fills_a_keyspace_that_a_survivor_has_doubled(self) -> None:
+        n1, n2, n3 = self.cluster.start()
+        fill(n1, "users", 1)
+        self.backup("create", "backups")
+        self.run_cli("keyspace", "split", "users", "--shards=2", "--wait=1m")
+        n1.wait_until_stable("users", lambda shards: all(
+            one["state"] == "serving" for shard in shards for one in shard["replicas"]))
+        n3.stop()
+        n1.wipe()
+        n2.wipe()
+        n1.start("--restore=backups").wait_until_ready()
+        for node in n2, n3:
+            node.start(f"--join={n1.address}").wait_until_ready()
+        wait_until("the survivor's claims",
+                   lambda: [bool(shard["target"]) for shard in shards_of(n1, "users")] == [True, True])
+        for shard in shards_of(n1, "users"):
+            self.assertEqual((shard["lost"], shard["waits_for"]), (True, "operator"))
+            self.assertIn("forced recovery", shard["why"])  # The CLI of 0.5.0 looks for these words.
+        self.fails("has a surviving replica", "restore", "backups")
+        self.assertEqual(self.backup("restore", "backups", "--yes")["restored"],
+                         [{"keyspace": "users", "shards": 2}])
+        self.assert_whole(n1, "users")
+        self.assertEqual(self.backup("restore", "backups")["restored"], [])
+
+
+class FinalCheck(SplitCase):
+    def test_a_restore_fails_while_a_shard_has_no_data(self) -> None:
+        self.cluster = self.enterContext(Cluster(1))
+        [node] = self.cluster.start()
+        fill(node, "users", 2, replicas=1)
+        self.backup("create", "backups")
+        self.run_cli("keyspace", "backup", "users", "users")
+        node.wipe().start("--restore=backups").wait_until_ready()
+
+        def lose_restores(exchange: Exchange) -> Response:
+            return reply(200, "{}") if "/restore?" in exchange.path else forward(exchange)
+
+        proxy = self.enterContext(load_balancer(self.cluster))
+        forward, proxy.respond = proxy.respond, lose_restores
+        for command in (("backup", "restore", "backups"), ("keyspace", "restore", "users", "users"),
+                        ("backup", "restore", "backups", "--keyspace=users")):
+            result = self.run_cli(*command, "--wait=0", "--yes", code=1, QUORATE_ENDPOINTS=proxy.url)
+            self.assertIn(b"still unavailable", result.stderr)
+        self.backup("restore", "backups", "--wait=0")
+        self.assert_whole(node, "users")
