@@ -186,17 +186,17 @@ def upgrade_workflows_and_splits(earlier: Path) -> None:
             with load.running():
                 begin_split(*KEYSPACES)
                 finish_splits()
-            for build, names in zip(rollout_builds(earlier), (list(KEYSPACES), ["users"], ["trips"])):
+            for build, name in zip(rollout_builds(earlier), ("trips", "users", "users")):
                 with load.running():
                     restart(first, build)
-                    begin_split(*names)
+                    begin_split(name)
                     restart(second, build)
                     finish_splits()
                     restart(third, build)
                 load.check()
             with load.running():
                 raise_level(cluster, earlier)
-                begin_split("users")
+                begin_split("trips")
                 finish_splits()
             load.check()
         first.ok("POST", errands + "/signals/Confirm", {"trip": "signal"})
