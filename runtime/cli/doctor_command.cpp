@@ -4,6 +4,7 @@
 #include "runtime/cli/certificate_expiry.hpp"
 #include "runtime/cli/command.hpp"
 #include "runtime/cli/diagnosis.hpp"
+#include "runtime/cli/journal_diagnosis.hpp"
 #include "runtime/cli/output.hpp"
 #include "runtime/cli/pool_diagnosis.hpp"
 #include "runtime/cli/verbs.hpp"
@@ -219,6 +220,7 @@ int run_doctor(const invocation& args) {
   await_starting_replicas(settings, reports);
   const auto stuck = stuck_changes(settings, reports, milliseconds{args.number("--stuck-after")}, progress);
   auto findings = diagnose(reports, limits);
+  diagnose_journals(reports, findings);
   std::ranges::move(diagnose_actors(reports, milliseconds{args.number("--actor-delay-max")}),
                     std::back_inserter(findings));
   std::ranges::move(diagnose_pools(settings, reports), std::back_inserter(findings));

@@ -148,6 +148,16 @@ nlohmann::ordered_json history_entry(const history_facts& history) {
   return entry;
 }
 
+void add_journal_damage(nlohmann::ordered_json& storage, const page_facts& facts) {
+  const auto found = facts.damage ? facts.damage->get() : damage_board::contents{};
+  if (!found.journal_damage.empty())
+    storage["journal_damage"] = found.journal_damage;
+  if (!found.journal_obstacle.empty())
+    storage["journal_obstacle"] = found.journal_obstacle;
+  if (found.journal_repairs > 0)
+    storage["journal_repairs"] = found.journal_repairs;
+}
+
 void add_recovery_status(nlohmann::ordered_json& page, const page_facts& facts,
                          const replica_stats& replica) {
   if (facts.history)
@@ -296,6 +306,7 @@ std::string cluster_page(const page_facts& facts, const status_board::contents& 
   disk["reserve_bytes"] = facts.room.reserve;
   if (facts.replicas_set_aside > 0)
     disk["replicas_set_aside"] = facts.replicas_set_aside;
+  add_journal_damage(disk, facts);
   disk["takes_writes"] = board.peers.takes_writes;
   auto& clients = page["clients"];
   clients["connections"] = facts.http.connections;

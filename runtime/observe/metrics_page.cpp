@@ -183,6 +183,10 @@ void put_log_and_disk(page_writer& out, const metric_facts& f) {
   out.put("journal_sync_seconds", f.journal_syncs);
   out.put("journal_written_bytes_total", static_cast<double>(f.journal_written));
   out.put("journal_disk_bytes", static_cast<double>(f.page.journal_bytes));
+  const auto damage = f.page.damage ? f.page.damage->get() : damage_board::contents{};
+  out.put("journal_damaged", damage.journal_damage.empty() ? 0.0 : 1.0);
+  out.put("journal_repairs_total", static_cast<double>(damage.journal_repairs));
+  out.put("peer_checksum_failures_total", static_cast<double>(damage.checksum_failures));
   out.put("state_flush_seconds", f.state_flushes);
   out.put("rocksdb_memtable_bytes", static_cast<double>(f.state.memtable_bytes));
   out.put("rocksdb_block_cache_bytes", static_cast<double>(f.state.cache_bytes));

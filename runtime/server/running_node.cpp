@@ -19,6 +19,7 @@
 #include "runtime/server/console_files.hpp"
 #include "runtime/server/failure_latch.hpp"
 #include "runtime/server/former_peers.hpp"
+#include "runtime/server/join_service.hpp"
 #include "runtime/server/latched_store.hpp"
 #include "runtime/server/node_access.hpp"
 #include "runtime/server/node_admin.hpp"
@@ -26,6 +27,7 @@
 #include "runtime/server/node_data.hpp"
 #include "runtime/server/node_modules.hpp"
 #include "runtime/server/node_monitor.hpp"
+#include "runtime/server/node_scrub.hpp"
 #include "runtime/server/peer_addresses.hpp"
 #include "runtime/server/scale_down.hpp"
 #include "runtime/server/start_watch.hpp"
@@ -127,6 +129,7 @@ private:
   void start_access_control(const std::shared_ptr<const state_machine>& machine);
   [[nodiscard]] status create_transport();
   void connect_ports();
+  void serve_joins();
   [[nodiscard]] status start_servers();
   void start_roles(const http_options& http);
   void connect_replies(node_host_setup& host);
@@ -147,6 +150,8 @@ private:
 
   node_modules modules_;
   booted_node boot_;
+  std::shared_ptr<damage_board> damage_ = std::make_shared<damage_board>();
+  std::unique_ptr<node_scrub> scrub_;
   std::unique_ptr<latched_store> state_;
   std::unique_ptr<cluster_clock> clock_;
   std::shared_ptr<history_watch> history_;
@@ -164,6 +169,7 @@ private:
   std::unique_ptr<node_data> data_;
   std::unique_ptr<node_admin> admin_;
   std::unique_ptr<http_gateway> http_;
+  std::shared_ptr<join_service> joins_;  ///< null unless the peer port serves joining nodes
   std::unique_ptr<start_watch> start_watch_;
   std::unique_ptr<scale_down> scale_down_;
 };
@@ -198,6 +204,7 @@ status running_node::assembly::start_parts() {
   const auto lineage = bootstrap.founding().lineage();
   auto facts = static_facts(spec, boot_.self, *storage.disk);
   facts.lineage = lineage;
+  facts.damage = damage_;
   facts.empty = bootstrap.phase() != wire::Hello::FOUNDED;
   facts.mode = modules_.mode->describe().name;
   monitor_ = std::make_unique<node_monitor>(spec, std::move(facts), storage, machine, log_);
@@ -224,8 +231,10 @@ status running_node::assembly::start_parts() {
       endpoint(boot_.self.http_host, boot_.self.http_port), options,
       http_backend(*data_, *admin_, *monitor_, spec.observe.console ? &console_file : nullptr));
   connect_ports();
+  serve_joins();
   if (auto failed = start_servers())
     return failed;
+  scrub_ = std::make_unique<node_scrub>(*storage.journal, *damage_, log_);
   scale_down_ = std::make_unique<scale_down>(
       scale_down::parts{setup_.spec, *host_, *admin_, *history_, *monitor_, log_}, *storage.journal);
   start_watch_ = std::make_unique<start_watch>(boot_.start, *host_,
@@ -272,6 +281,17 @@ void running_node::assembly::connect_ports() {
                      .clock = clock_.get(),
                      .certificates_are_for_peers = !shown.are_shared},
                     std::move(figures));
+}
+
+void running_node::assembly::serve_joins() {
+  // With TLS on the HTTP port, a node identifies itself there. In etcd mode, it joins by its hello.
+  if (boot_.client_tls || setup_.etcd)
+    return;
+  joins_ = std::make_shared<join_service>(
+      http_backend(*data_, *admin_, *monitor_, nullptr),
+      join_service::settings{boot_.peer_tls != nullptr, is_restricted(boot_.spec, boot_.self),
+                             std::bind_front(&failure_latch::guard, &failure_)});
+  network_->serve_joins(std::bind_front(&join_service::submit, joins_));
 }
 
 status running_node::assembly::start_servers() {
@@ -321,6 +341,7 @@ status running_node::assembly::create_transport() {
   auto t = transport_setup_of(boot_);
   links_ = t.links;
   t.accounts = monitor_->accounts();
+  t.on_checksum_mismatch = std::bind_front(&damage_board::count_checksum_failure, damage_);
   t.log = [this](severity level, const std::string& line) { log_.write(level, "transport", line); };
   t.fatal = std::bind_front(&failure_latch::fail, &failure_);
   wire::DirectoryPoint start;
@@ -511,6 +532,8 @@ void running_node::assembly::stop() {
   modules_.mode->stop();
   start_watch_.reset();
   scale_down_.reset();
+  if (joins_)
+    joins_->stop();
   if (access_)
     access_->stop_renewing();
   for (const auto& port : modules_.ports)
@@ -520,6 +543,7 @@ void running_node::assembly::stop() {
   if (network_)
     network_->stop();
   disks_.reset();
+  scrub_.reset();
   if (history_)
     history_->detach();
   if (host_)
