@@ -241,9 +241,9 @@ private:
       for (const auto& one : list_of(all, "keyspaces"))
         keyspaces_.push_back(keyspace_layout::parse(one));
       return {};
+    } catch (const unusable_endpoints&) {
+      throw;
     } catch (const unreachable& e) {
-      if (std::string_view{e.what()}.starts_with(failed_without_retry))
-        throw;
       return e.what();
     }
   }

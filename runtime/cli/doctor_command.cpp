@@ -108,10 +108,8 @@ void adapt_to_etcd_mode(finding& found) {
 /// Watches the changes in progress, and returns those that make no progress within `patience`.
 std::set<std::string> stuck_changes(const common& settings, std::vector<node_report>& reports,
                                     milliseconds patience, progress_line& progress) {
-  auto unchanged = pending_changes(reports);
   // The checks of the shards say whether their replicas make progress.
-  std::erase_if(unchanged,
-                [](const std::string& change) { return change.find(": copying,") != std::string::npos; });
+  auto unchanged = pending_changes(reports, false);
   const auto until = std::chrono::steady_clock::now() + patience;
   while (!unchanged.empty() && std::chrono::steady_clock::now() < until) {
     progress.show("watching a reconfiguration: " + *unchanged.begin());

@@ -127,7 +127,7 @@ public:
 
   [[nodiscard]] std::string text(bool retried = true) const {
     auto out = all_permanent() || !retried
-                   ? failed_without_retry
+                   ? "the request failed"
                    : "no node responded within " + std::to_string(owner_.timeout_.count()) + " ms";
     std::map<std::string, std::string> nodes_by_reason;
     for (const auto& [node, reason] : reasons_) {
@@ -191,7 +191,7 @@ http_client::result endpoints::attempt(const request& what, http_client::limits 
     const auto* error = std::get_if<http_client::error>(&result);
     if (error != nullptr && error->cause == http_client::error::kind::cancelled)
       throw cancelled{};
-    if (error == nullptr || error->message != http_client::plain_http_server || !who_.optional_on_loopback ||
+    if (error == nullptr || !error->is_plain_http || !who_.optional_on_loopback ||
         node.scheme != url_scheme::unspecified || !node.is_local())
       return result;
     node.scheme = url_scheme::http;
@@ -267,6 +267,8 @@ reply endpoints::download(const request& what, const http_client::body_sink& sin
     throw unanswered{reasons + "; the request may have been executed"};
   if (rejection && rejection->status != 504)
     return *std::move(rejection);
+  if (failed.all_permanent())
+    throw unusable_endpoints{reasons};
   throw unreachable{reasons};
 }
 

@@ -65,8 +65,11 @@ public:
   using std::runtime_error::runtime_error;
 };
 
-/// How its message begins if waiting would not help, as with wrong TLS settings.
-inline constexpr const char* failed_without_retry = "the request failed";
+/// Like `unreachable`, where waiting would not help, as with wrong TLS settings.
+class unusable_endpoints : public unreachable {
+public:
+  using unreachable::unreachable;
+};
 
 /// Like `unreachable`, of a write that somebody has been sent: it may have been executed, or may still be.
 class unanswered : public unreachable {

@@ -197,6 +197,12 @@ std::string remedy_if_replaced(const wire::Epoch& record, node_id self) {
          "replace";
 }
 
+void add_changes(nlohmann::ordered_json& page, const replica_stats& replica) {
+  page["changes"] = replica.changes;
+  for (const auto& [node, step] : replica.change_steps)
+    page["change_steps"].push_back({{"node", node}, {"step", step}});
+}
+
 }  // namespace
 
 bool is_joining(const wire::Epoch& record, node_id node) {
@@ -213,8 +219,10 @@ std::string cluster_page(const page_facts& facts, const status_board::contents& 
   page["disk"] = hexadecimal(facts.disk.value);
   page["boot"] = facts.boot.value;
   page["founded"] = board.founded;
-  if (!board.founded)
+  if (!board.founded) {
     page["reason"] = board.reason;
+    page["restoring"] = board.restoring;
+  }
   page["empty"] = facts.empty && !board.founded;
   page["fenced"] = board.fenced;
   if (facts.is_loading)
@@ -262,7 +270,7 @@ std::string cluster_page(const page_facts& facts, const status_board::contents& 
     page["observers"] = nlohmann::ordered_json::array();
     for (const auto& o : record->observers())
       page["observers"].push_back(observer_entry(o, facts, board));
-    page["changes"] = board.replica.changes;
+    add_changes(page, board.replica);
     page["member"] = board.replica.member;
     if (!board.replica.member)
       page["safe_to_stop"] = board.replica.closed >= record->number() && !is_joining(*record, facts.self);
@@ -283,8 +291,10 @@ std::string cluster_page(const page_facts& facts, const status_board::contents& 
     entry["replicas_max"] = *room.replicas_max;
     if (room.free_bytes)
       entry["free_bytes"] = *room.free_bytes;
-    if (const auto why = capacity.why_node_is_limited(facts.self); !why.empty())
+    if (const auto why = capacity.why_node_is_limited(facts.self); !why.empty()) {
       entry["why"] = why;
+      entry["lacks_open_files"] = capacity.lacks_open_files(facts.self);
+    }
   }
   auto& log = page["log"];
   log["applied"] = board.replica.next;

@@ -27,6 +27,7 @@ public:
     balancer_stats balancer;
     sync_stats sync;
     std::string loading_peer = {};  ///< the peer that the start waits for, while that loads its data
+    bool restoring = false;         ///< the node reads a backup to start from
   };
 
   void set(const std::function<void(contents&)>& change) {

@@ -146,8 +146,12 @@ private:
       return is_abandoned ? failure{errc::in_use, "the restore is abandoned: other nodes serve by now"}
                           : status{};
     };
+    if (room_)
+      room_->set_restoring(true);
     tell(severity::info, "restoring a backup");
     auto failed = restore([this](const std::string& text) { show(text); }, confirm);
+    if (room_)
+      room_->set_restoring(false);
     is_done_ = !is_abandoned;
     if (!is_abandoned || !failed || failed->code != errc::in_use)
       return failed;

@@ -61,11 +61,17 @@ void waiting_room::say(const std::string& reason, const std::string& loading_pee
   loading_peer_ = loading_peer;
 }
 
+void waiting_room::set_restoring(bool restoring) {
+  const std::lock_guard lock{mutex_};
+  restoring_ = restoring;
+}
+
 status_board::contents waiting_room::board() const {
   std::lock_guard lock{mutex_};
   status_board::contents out;
   out.reason = reason_;
   out.loading_peer = loading_peer_;
+  out.restoring = restoring_;
   return out;
 }
 

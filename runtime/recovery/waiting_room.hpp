@@ -24,6 +24,8 @@ public:
 
   /// What the node waits for, from now on. `loading_peer` is set if that is a peer which is loading its data.
   void say(const std::string& reason, const std::string& loading_peer = {});
+  /// Whether the node reads a backup to start from.
+  void set_restoring(bool restoring);
   /// Why the port is not being served, if it is not.
   [[nodiscard]] const status& failed() const { return failed_; }
 
@@ -43,6 +45,7 @@ private:
   mutable std::mutex mutex_;
   std::string reason_ = "this node is waiting to join";
   std::string loading_peer_;
+  bool restoring_ = false;
   std::unique_ptr<http_gateway> http_;
 };
 
