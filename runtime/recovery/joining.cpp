@@ -3,6 +3,7 @@
 
 #include "actors/wording.hpp"
 #include "runtime/encoding/hex.hpp"
+#include "runtime/http_client/built_in_endpoints.hpp"
 #include "runtime/http_client/connection.hpp"
 #include "runtime/observe/hexadecimal.hpp"
 #include "runtime/recovery/join_access.hpp"
@@ -44,7 +45,8 @@ answer ask(const member_to_ask& member, const http_client::request& request) {
   if (!place)
     return {0, {}, "it is not of the form host:port"};
   http_client::connection connection{{place->first, place->second}, member.streams};
-  const auto over_http = [&connection](const http_client::request& what) {
+  const auto over_http = [&connection](http_client::request what) {
+    http_client::ask_for_built_in(what);
     return connection.send(what, {.connect = 2s,
                                   .deadline = std::chrono::steady_clock::now() + 3s,
                                   .body_bytes_max = answer_bytes_max});

@@ -32,7 +32,8 @@ bool is_needed_to_join(const join_request& request) {
 std::vector<http_page> pages_for_joining() {
   std::vector<http_page> pages;
   std::ranges::copy_if(http_pages(), std::back_inserter(pages), [](const http_page& page) {
-    return page.path == "/cluster" || page.path == "/cluster/welcome" || page.path == "/cluster/nodes";
+    return !page.is_custom &&
+           (page.path == "/cluster" || page.path == "/cluster/welcome" || page.path == "/cluster/nodes");
   });
   return pages;
 }
