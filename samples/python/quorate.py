@@ -55,6 +55,7 @@ __version__ = "0.5.0"
 _log = logging.getLogger("quorate")
 _FROM_ENVIRONMENT: Any = object()
 _STREAM_SILENCE_SECONDS = 20  # A node writes to an idle stream at least every 15 s.
+_BUILT_IN = {"X-Quorate-Endpoint": "built-in"}  # Passes by a custom endpoint of the same path.
 _SHARDS_MAX = 1024
 _WATCH_QUEUE_MAX = 64  # The revisions that a watch of a keyspace reads ahead, beside one for each shard.
 _LOCK_CHECK_SECONDS = 0.25
@@ -379,7 +380,7 @@ class _Store(abc.ABC):
 
     def get(self, key: str | bytes) -> bytes | None:
         """Returns the value, or None if the key does not exist."""
-        status, _, content = self.ask("GET", self._path(key))
+        status, _, content = self.ask("GET", self._path(key), None, _BUILT_IN)
         if status == 200:
             return content
         error = _error_in(status, content)
@@ -430,7 +431,7 @@ class _Store(abc.ABC):
                     page = own._json("GET", self._target(f"/kv?{selection}&limit=1&keys_only=true"))
                     start = int(page["revision"])
                 else:
-                    status, headers, content = own.ask("GET", self._target(self._path(key)))
+                    status, headers, content = own.ask("GET", self._target(self._path(key)), None, _BUILT_IN)
                     if "X-Quorate-Revision" not in headers:
                         raise Refused(status, _error_in(status, content))
                     start = int(headers["X-Quorate-Revision"])
@@ -638,7 +639,7 @@ class Cluster(_Store):
 
     def _json(self, method: str, path: str, body: bytes | str | None = None,
               fields: Mapping[str, str] = {}) -> Any:
-        return self._parse(self.ask(method, path, body, fields), method != "GET")
+        return self._parse(self.ask(method, path, body, {**_BUILT_IN, **fields}), method != "GET")
 
     def _parse(self, response: tuple[int, http.client.HTTPMessage, bytes], writes: bool) -> Any:
         status, _, content = response
@@ -691,7 +692,7 @@ class Cluster(_Store):
                 fields: Mapping[str, str] = {}) -> Generator[dict[str, str], None, None]:
         connection = self._connect()
         socket = self._stream_socket = connection.sock
-        with self, self._send(connection, "GET", path, None, fields) as response:
+        with self, self._send(connection, "GET", path, None, {**_BUILT_IN, **fields}) as response:
             if response.status != 200:
                 error = _error_in(response.status, response.read())
                 if older := _without_refused_count(path, error):
@@ -858,11 +859,11 @@ class Keyspace(_Store):
         if self._shard is not None:
             raise ValueError("a cursor covers a whole keyspace; use watch for one shard")
         # This refusal describes the keyspace. `describe` would need the permission `observe`.
-        status, _, content = cluster.ask("GET", self._root + "/watch")
+        status, _, content = cluster.ask("GET", self._root + "/watch", None, _BUILT_IN)
         found = _error_in(status, content)
         if cursor and 0 < found.get("shards", 0) < len(cursor.revisions):
             # The node may not have heard of a split yet. Another count makes it look the keyspace up.
-            again = cluster.ask("GET", f"{self._root}/watch?shards={len(cursor.revisions)}")
+            again = cluster.ask("GET", f"{self._root}/watch?shards={len(cursor.revisions)}", None, _BUILT_IN)
             if (later := _error_in(again[0], again[2])).get("error") == "cross_shard":
                 found = later
         if found.get("error") != "cross_shard":
@@ -1205,7 +1206,7 @@ class Lock:
                     self._ended.wait(0.02)
 
     def _verify_key(self, cluster: Cluster) -> None:
-        status, headers, content = cluster.ask("GET", self._key_path)
+        status, headers, content = cluster.ask("GET", self._key_path, None, _BUILT_IN)
         if status != 200 and (error := _error_in(status, content)).get("error") != "no_such_key":
             raise Refused(status, error)
         owner = headers["X-Quorate-Create-Revision"], headers["X-Quorate-Lease"]
@@ -1322,7 +1323,7 @@ class Pool:
                 left = max(self.timeout - (time.monotonic() - began), 0.001)
                 connection.sock.settimeout(left + 1)  # The node reports its own timeout first.
                 in_doubt, target = True, f"{path}?timeout_ms={round(left * 1000)}"
-                response = cluster._send(connection, "POST", target, payload, {})
+                response = cluster._send(connection, "POST", target, payload, _BUILT_IN)
                 status, content = response.status, response.read()
             except (OSError, http.client.HTTPException) as failure:
                 rejection = _tls_rejection(failure)
@@ -1392,7 +1393,8 @@ class Actor:
         writes = message not in (self._queries or ())
         fields = {"Idempotency-Key": idempotency_key or str(uuid.uuid4())} if writes else {}
         text = json.dumps({} if body is None else body)
-        return self._cluster._parse(self._cluster._ask("POST", path, text, fields, writes), writes)
+        response = self._cluster._ask("POST", path, text, {**_BUILT_IN, **fields}, writes)
+        return self._cluster._parse(response, writes)
 
     def call_and_wait(self, message: str, body: Any, wait_for: str | Iterable[str], timeout: float = 30.0, *,
                       idempotency_key: str | None = None) -> Event:
@@ -1411,7 +1413,7 @@ class Actor:
         usual_timeout = cluster.timeout
         cluster.timeout = min(usual_timeout, max(timeout, _WAIT_SECONDS_MIN))
         try:
-            response = cluster.ask("POST", path, text, {"Idempotency-Key": key})
+            response = cluster.ask("POST", path, text, {**_BUILT_IN, "Idempotency-Key": key})
         finally:
             cluster.timeout = usual_timeout
         if response[0] == 200:
@@ -1666,7 +1668,7 @@ class _TaskHandler:
         client = self.clients.setdefault(threading.get_ident(), self.cluster._copy())
         while True:
             try:
-                client._parse(client._ask("POST", self.path, report, {}, False), False)
+                client._parse(client._ask("POST", self.path, report, _BUILT_IN, False), False)
                 return
             except (Unreachable, Refused) as failure:
                 is_final = isinstance(failure, Refused) and failure.status != 507  # A full disk is an outage.
@@ -1827,7 +1829,7 @@ class _Worker:
         """A request for a lease is safe to repeat, so it does not use up an idempotency key."""
         path = self.actor._path("lease", {**self.parameters, **parameters})
         for _ in cluster.nodes:
-            response = cluster._ask(method, path, json.dumps(report) if report else None, {}, False)
+            response = cluster._ask(method, path, json.dumps(report) if report else None, _BUILT_IN, False)
             if response[0] != 405:  # A node of 0.3.0 takes "lease" for the name of a message.
                 return cluster._parse(response, False)
             cluster._next()

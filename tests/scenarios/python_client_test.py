@@ -96,6 +96,17 @@ class WatchTest(unittest.TestCase):
             self.assertEqual(len(logs.output), 1)
 
 
+class CustomEndpointTest(unittest.TestCase):
+    def test_only_ask_reaches_a_custom_endpoint_that_overlaps_a_built_in_one(self):
+        with ScriptedServer((200, '{"pools": []}'), (200, "{}"), (200, changes(2, "a"))) as server:
+            client = quorate.Cluster(server.address)
+            client.pools()
+            client.ask("GET", "/pools")
+            next(client.watch("p", 2))
+        self.assertEqual([headers["X-Quorate-Endpoint"] for _, headers, _ in server.requests],
+                         ["built-in", None, "built-in"])
+
+
 class PackageTest(unittest.TestCase):
     def test_installs_offline(self):
         python = "/usr/bin/python3"
