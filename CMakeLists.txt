@@ -2,7 +2,7 @@
 # conda-forge's Boost headers have no CMake files, so they need CMake's own module.
 set(CMAKE_POLICY_DEFAULT_CMP0167 OLD)
 cmake_minimum_required(VERSION 3.25)
-project(quorate VERSION 0.5.0 LANGUAGES CXX)
+project(quorate VERSION 0.6.0 LANGUAGES CXX)
 
 option(QUORATE_TESTS "Build the tests, the benchmarks and the samples" ${PROJECT_IS_TOP_LEVEL})
 option(QUORATE_INSTALL "Generate install rules" ${PROJECT_IS_TOP_LEVEL})

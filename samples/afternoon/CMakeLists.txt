@@ -6,7 +6,7 @@ project(afternoon CXX)
 set(CMAKE_CXX_STANDARD 20)
 
 if(NOT quorate_node_FOUND)
-  find_package(quorate 0.5 REQUIRED)
+  find_package(quorate 0.6 REQUIRED)
 endif()
 find_package(Protobuf REQUIRED)
 find_package(doctest REQUIRED)

@@ -4,7 +4,7 @@ cmake_minimum_required(VERSION 3.25)
 project(asio_client CXX)
 
 if(NOT TARGET quorate::client)
-  find_package(quorate 0.5 REQUIRED COMPONENTS client)
+  find_package(quorate 0.6 REQUIRED COMPONENTS client)
 endif()
 find_package(Boost 1.74 REQUIRED)
 

@@ -4,7 +4,7 @@ cmake_minimum_required(VERSION 3.25)
 project(counter CXX)
 
 if(NOT TARGET quorate::core)
-  find_package(quorate 0.5 REQUIRED COMPONENTS core OPTIONAL_COMPONENTS node)
+  find_package(quorate 0.6 REQUIRED COMPONENTS core OPTIONAL_COMPONENTS node)
 endif()
 find_package(doctest REQUIRED)
 enable_testing()

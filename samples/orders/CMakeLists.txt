@@ -4,7 +4,7 @@ cmake_minimum_required(VERSION 3.25)
 project(orders CXX)
 
 if(NOT quorate_node_FOUND)
-  find_package(quorate 0.5 REQUIRED)
+  find_package(quorate 0.6 REQUIRED)
 endif()
 find_package(doctest REQUIRED)
 enable_testing()

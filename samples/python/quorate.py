@@ -50,7 +50,7 @@ from typing import Any
 
 __all__ = ["Actor", "Cluster", "Event", "Keyspace", "KeyspaceWatch", "Lock", "LockLost", "Pending", "Pool",
            "Refused", "RunFailed", "TaskRejected", "UnknownOutcome", "Unreachable", "Workflow"]
-__version__ = "0.5.0"
+__version__ = "0.6.0"
 
 _log = logging.getLogger("quorate")
 _FROM_ENVIRONMENT: Any = object()

@@ -5,7 +5,7 @@ project(stream CXX)
 set(CMAKE_CXX_STANDARD 20)
 
 if(NOT TARGET quorate::core)
-  find_package(quorate 0.5 REQUIRED COMPONENTS core)
+  find_package(quorate 0.6 REQUIRED COMPONENTS core)
 endif()
 
 add_executable(stream main.cpp)

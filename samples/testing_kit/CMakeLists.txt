@@ -6,7 +6,7 @@ project(testing_kit CXX)
 set(CMAKE_CXX_STANDARD 20)
 
 if(NOT TARGET quorate::core)
-  find_package(quorate 0.5 REQUIRED COMPONENTS core)
+  find_package(quorate 0.6 REQUIRED COMPONENTS core)
 endif()
 find_package(doctest REQUIRED)
 enable_testing()
