@@ -16,7 +16,7 @@ class actors_workload {
 public:
   actors_workload(prng& random, transcript& run) : random_(random) {
     actors_group::setup setup;
-    setup.level = random_.chance(70) ? recorded_level : pick(random_, 5, 6);
+    setup.level = random_.chance(70) ? recorded_level : pick(random_, 5, recorded_level - 1);
     setup.has_users = random_.chance(40);
     setup.has_earlier_program = random_.chance(30);
     groups_.emplace_back(setup, run);
