@@ -1,20 +1,19 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/recovery/join_access.hpp"
 
+#include "runtime/http_client/settings.hpp"
 #include "runtime/sockets/ip_address.hpp"
-#include "runtime/storage/durable_files.hpp"
 #include "runtime/transport/join_exchange.hpp"
 
 #include <nlohmann/json.hpp>
 
-#include <algorithm>
+#include <stdexcept>
 
 namespace quorate {
 
 namespace {
 
 constexpr std::chrono::seconds peer_port_timeout{3};
-constexpr std::size_t join_token_bytes_max = 4096;
 
 /// Spells the host as a config file does.
 std::string normalized_address(const std::string& address) {
@@ -46,7 +45,7 @@ bool may_come_from_peer_port(const http_client::error& error) {
 http_client::response with_join_remedy(http_client::response refusal, const std::string& advice) {
   refusal.body = nlohmann::json{{"error", error_field(refusal, "error")},
                                 {"message", error_field(refusal, "message") + " " + advice +
-                                                ", or give this node an administrator's token with "
+                                                ", or name a file with an administrator's valid token in "
                                                 "--join-token-file (node_options::join_token_file)."}}
                      .dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
   return refusal;
@@ -121,20 +120,12 @@ http_client::result join_access::send(const std::string& at, http_client::reques
 std::variant<std::string, failure> read_join_token(const std::string& file) {
   if (file.empty())
     return std::string{};
-  const auto wrong = [&file](const std::string& cause) {
-    return failure{errc::bad_config, "the join token file " + file + " " + cause +
+  try {
+    return http_client::read_token_file(file);
+  } catch (const std::invalid_argument& e) {
+    return failure{errc::bad_config, std::string{"the join token file "} + e.what() +
                                          "; it must hold an administrator's token from quorate token create"};
-  };
-  const auto read = durable_files{system_calls::real()}.read_whole(file, join_token_bytes_max);
-  if (const auto* failed = std::get_if<failure>(&read))
-    return wrong("cannot be read (" + failed->message + ")");
-  auto token = std::get<std::optional<std::string>>(read);
-  if (!token)
-    return wrong("does not exist");
-  token->erase(token->find_last_not_of(" \t\r\n") + 1);
-  if (token->empty() || !std::ranges::all_of(*token, [](char c) { return c > ' ' && c <= '~'; }))
-    return wrong("has no token, or more than that");
-  return std::move(*token);
+  }
 }
 
 }  // namespace quorate

@@ -101,8 +101,10 @@ class PlainJoin(unittest.TestCase):
             wait_until("the remedy", lambda: "--join-token-file" in second.log())
             second.stop().start(f"--join={first.address}", "--join-token-file=missing")
             self.assertEqual(second.process.wait(TIMEOUT_SECONDS), 2)
-            self.assertIn("join token file missing does not exist", second.log())
-            second.start(f"--join={first.address}", "--join-token-file=token")
+            self.assertIn("join token file missing cannot be read", second.log())
+            as_saved = f" {cluster.admin['Authorization']}\r\n"
+            (cluster.path / "token.txt").write_text(as_saved, encoding="utf-16")
+            second.start(f"--join={first.address}", "--join-token-file=token.txt")
             cluster.wait_for_members(2)
             self.assertEqual(audited_joins(first), {("user/admin", "token")})
             second.stop().start(f"--join={first.address}", "--join-token-file=missing").wait_until_ready()
