@@ -209,6 +209,7 @@ std::string loss_by_recovery(const shard_replacer& cluster, const shard_sources&
                     (sources.parent_in_use(shard) != 0 ? "its parent's" : "the") + " replica on " +
                     replicas.front().node->name() + " at index " + std::to_string(replicas.front().applied) +
                     ", and any later writes will be lost") +
+         (sources.parent_in_use(shard) != 0 ? "; a backup from after the split is newer" : "") +
          (silent.empty() ? "" : "; they may still be on " + listed(silent) + ", which cannot be reached");
 }
 

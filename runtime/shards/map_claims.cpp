@@ -260,9 +260,8 @@ std::string why_lost(const shards::Shard& row, const cluster_nodes& nodes) {
            "force=true over HTTP";
   if (row.target().empty() && row.parent() != 0)
     return "no replica of its own is known after a forced recovery or a restore; start its nodes on their "
-           "old data directories with --join, or run " +
-           recover + ", which also looks for a replica of the shard that it was split from; " +
-           "if there is none, restore the keyspace from a backup";
+           "old data directories with --join, or restore a backup from after the split; otherwise run " +
+           recover + ", which also looks for a replica of the shard that it was split from";
   if (row.target().empty())
     return "no replica is known after a forced recovery or a restore; start its nodes on their old data "
            "directories with --join (from feature level 6), restore the keyspace from a backup or repeat an "
