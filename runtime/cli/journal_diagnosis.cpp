@@ -21,7 +21,7 @@ void diagnose_journals(const std::vector<node_report>& reports, std::vector<find
             : "start " + name + " on an empty directory and run quorate member replace " + name + ".";
     if (!obstacle.empty())
       findings.push_back({"journal", name,
-                          name + " could not start again, and cannot repair its journal: " + obstacle,
+                          name + " would fail at its next start, and cannot repair its journal: " + obstacle,
                           "Restart no node, and take a backup. Then replace the damaged nodes one at a time, "
                           "while all others run: " +
                               replacement});

@@ -22,7 +22,7 @@ public:
   static constexpr std::chrono::seconds wait_max{1};
   static constexpr std::size_t queued_bytes_max = std::size_t{4} << 20;
 
-  /// What happens to a line that the disk does not take in time.
+  /// The treatment of a line that the disk does not take in time.
   enum class if_late : std::uint8_t { withdraw, keep };
 
   audit_writer(std::string path, std::uint64_t file_bytes_max, int files_max);

@@ -83,7 +83,7 @@ public:
   [[nodiscard]] std::variant<std::uint64_t, failure> replace_oldest(const std::set<std::uint64_t>& damaged);
 
 private:
-  /// What has to be written again before a file is given up.
+  /// The data that has to be written again before a file is given up.
   struct live_data {
     std::vector<std::pair<std::string, segment_index::stored_row>> rows;
     std::vector<std::pair<group_batch_id, std::string>> bodies;
