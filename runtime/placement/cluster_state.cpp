@@ -4,6 +4,7 @@
 #include "actors/ensure.hpp"
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/members/member_features.hpp"
+#include "runtime/shards/newest_members.hpp"
 #include "runtime/shards/shard_health.hpp"
 #include "runtime/shards/shard_room.hpp"
 
@@ -60,15 +61,17 @@ bool reports_sizes(const node_state& node) {
 bool is_size_awaited(const shards::Shard& row, std::span<const node_state> nodes,
                      const reports_by_node& reports) {
   auto has_unmeasured_source = false;
-  for (const auto id : newest_epoch_of(row, reports).members) {
+  auto has_measured_source = false;
+  visit_newest_members(row, reports, [&](node_id id) {
     const auto* node = find_node_state(nodes, id);
     if (node == nullptr || node->unheard || is_stopped(reports, node->id, group_id{row.group()}))
-      continue;
+      return;
     if (reports_sizes(*node))
-      return true;
-    has_unmeasured_source = true;
-  }
-  return !has_unmeasured_source;
+      has_measured_source = true;
+    else
+      has_unmeasured_source = true;
+  });
+  return has_measured_source || !has_unmeasured_source;
 }
 
 /// Keeps the keyspace's shards of unknown size, which would seem to fit anywhere, from starting a copy to a limited disk.
@@ -123,16 +126,16 @@ std::map<node_id, std::uint64_t> outdated_replicas(const shards::Shard& row, std
                                                    const reports_by_node& reports) {
   std::map<node_id, std::uint64_t> savings;
   std::uint32_t serving = 0;
-  for (const auto id : newest_epoch_of(row, reports).members) {
+  visit_newest_members(row, reports, [&](node_id id) {
     const auto* node = find_node_state(nodes, id);
     const auto* report = find_report(reports, id, group_id{row.group()});
     if (report == nullptr || node == nullptr || node->standing > node_standing::full)
-      continue;
+      return;
     if (report->state == replica_state::serving && is_target(row, node->id))
       ++serving;
     else if (report->state == replica_state::stopped && node->full && report->load.bytes > 2 * bytes)
       savings.emplace(node->id, report->load.bytes - bytes);
-  }
+  });
   if (serving < 2 || 2 * serving <= replicas)
     savings.clear();
   return savings;
@@ -306,6 +309,9 @@ std::optional<shards::Command::Plan> make_plan(const shard_view& view, std::span
       const auto lacking = missed[node.id] - std::min(missed[node.id], *node.free_bytes);
       node.excess_bytes += std::min(lacking, UINT64_MAX - node.excess_bytes);
       *node.free_bytes -= std::min(*node.free_bytes, unmeasured[node.id] + missed[node.id]);
+      // Otherwise balancing would return the replica, since a member seems to have nothing to copy.
+      if (lacking > 0 && node.standing == node_standing::open)
+        node.standing = node_standing::full;
     }
     if (history.is_erasing(node.id))
       node.excess_bytes = 0;

@@ -52,10 +52,10 @@ known_epoch newest_known_epoch(const pause_facts& facts) {
 
 bool others_have_room(const pause_facts& facts, const std::vector<node_id>& members) {
   const auto holds_at = [&](disk_level level) {
-    return facts.disk.level >= level && majority_has_room(members, group_id{facts.row.group()}, level,
-                                                          facts.peers.nodes, facts.peers.reports, facts.self);
+    return majority_has_room(members, group_id{facts.row.group()}, level, facts.peers.nodes,
+                             facts.peers.reports, facts.self);
   };
-  return holds_at(disk_level::full) || holds_at(disk_level::spent);
+  return holds_at(disk_level::full) || (facts.disk.level >= disk_level::spent && holds_at(disk_level::spent));
 }
 
 /// Whether the shard needs neither this replica's vote nor its data.

@@ -2,6 +2,7 @@
 #include "runtime/shards/shard_health.hpp"
 
 #include "runtime/shards/map_split.hpp"
+#include "runtime/shards/newest_members.hpp"
 #include "runtime/shards/parent_retention.hpp"
 #include "runtime/shards/shard_room.hpp"
 
@@ -78,20 +79,8 @@ const replica_report* shard_judge::report_of(node_id node, const shards::Shard& 
 }
 
 shard_epoch newest_epoch_of(const shards::Shard& row, const reports_by_node& reports) {
-  shard_epoch newest{epoch_id{row.stable_epoch()}, {}};
-  for (const auto id : row.stable_members())
-    newest.members.emplace_back(id);
-  // The map learns of an epoch only after a majority of its members has begun it, which may never happen.
-  for (const auto& holder : row.holders()) {
-    const auto* report = find_report(reports, node_id{holder.id()}, group_id{row.group()});
-    if (report == nullptr || report->epoch <= newest.number)
-      continue;
-    newest = {report->epoch, report->members};
-    // The reporting node has a newer map, in which the plan has finished.
-    if (newest.members.empty())
-      for (const auto& node : row.target())
-        newest.members.emplace_back(node.id());
-  }
+  shard_epoch newest;
+  newest.number = visit_newest_members(row, reports, [&](node_id node) { newest.members.push_back(node); });
   return newest;
 }
 

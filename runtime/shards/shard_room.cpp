@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/shards/shard_room.hpp"
 
+#include "runtime/shards/newest_members.hpp"
 #include "runtime/shards/shard_ancestry.hpp"
-#include "runtime/shards/shard_health.hpp"
 
 #include <algorithm>
 
@@ -24,11 +24,12 @@ bool is_stopped(const reports_by_node& reports, node_id node, group_id group) {
 std::uint64_t shard_bytes(const shards::Shard& row, const reports_by_node& reports) {
   std::uint64_t running = 0;
   std::uint64_t stopped = 0;
-  for (const auto node : newest_epoch_of(row, reports).members)
+  visit_newest_members(row, reports, [&](node_id node) {
     if (const auto* report = find_report(reports, node, group_id{row.group()})) {
       auto& largest = report->state == replica_state::stopped ? stopped : running;
       largest = std::max(largest, report->load.bytes);
     }
+  });
   return running > 0 ? running : stopped;
 }
 

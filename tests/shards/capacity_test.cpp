@@ -299,8 +299,10 @@ TEST_CASE("every capacity mutant is caught") {
     CHECK(results(result, request_kind::read, 4s, 5500ms) != std::set{errc::ok});
   }
   SUBCASE("the planner leaves replicas on a full node") {
-    const auto how = with_changed_view<planner_view>(role_kind::planner,
-                                                     [](shard_view& view) { hide_full_disks(view.health); });
+    const auto how = with_changed_view<planner_view>(role_kind::planner, [](shard_view& view) {
+      hide_full_disks(view.health);
+      hide_limits(view);  // or it moves a paused replica once what that has missed does not fit
+    });
     CHECK(failed_check(two_small_disks(), how) == "moves");
   }
   SUBCASE("the planner ignores free space") {
