@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Splits among seeded faults, moves, drops and backups.
+#include "runtime/replica/cut_views.hpp"
 #include "tests/shards/backup_operator.hpp"
 #include "tests/shards/bank/bank_shapes.hpp"
 #include "tests/shards/split_scenarios.hpp"
@@ -48,6 +49,8 @@ TEST_CASE("a backup shows one moment while its keyspace splits") {
     plan.clients.think_max = 200ms;
     plan.network.loss = static_cast<double>(seed % 4);
     plan.shards.crashes_in_moves = seed % 3 == 0 ? 10 : 0;
+    // A node that has restarted cannot end a cut at a sealed parent, which opens no session. The view then expires.
+    plan.converge_within += cuts::views::lifetime;
     auto how = traced();
     std::optional<backup_operator> backups;
     how.drive = [&](cluster& nodes, sim_context& around) {
