@@ -220,7 +220,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: "quorate-users-c7719e39"
+  name: "quorate-users-a34a9cce"
   labels:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/instance: "quorate"
