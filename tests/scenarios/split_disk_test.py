@@ -42,7 +42,8 @@ class SmallDisks(SplitCase):
         node = self.start_with_history(256)
         self.run_cli("keyspace", "split", "users", "--shards=4")
         wait_for_split(node, 4)
-        wait_until("the compactions", lambda: 0 < sum(one.get("bytes", 1e9) for one in shards_of(node, "users")) < 20e6)
+        wait_until("the compactions",
+                   lambda: 0 < sum(one.get("bytes", 1e9) for one in shards_of(node, "users")) < 20e6)
         self.assert_whole(node, "users")
         node.ok("PUT", "/kv/outside", "1")
 
@@ -50,7 +51,8 @@ class SmallDisks(SplitCase):
     def test_a_split_without_room_is_refused(self):
         node = self.start_with_history(256)
         leave_free(node, 88)
-        wait_until("the report", lambda: node.ok("GET", "/cluster").json()["shard_capacity"]["free_bytes"] < 12e6)
+        wait_until("the report",
+                   lambda: node.ok("GET", "/cluster").json()["shard_capacity"]["free_bytes"] < 12e6)
         refused = self.cluster.cli("keyspace", "split", "users")
         self.assertIn(b"n1 needs disk space", refused.stderr)
         self.assertEqual(len(shards_of(node, "users")), 1)
@@ -97,7 +99,8 @@ class LostDisks(SplitCase):
         [n1] = self.cluster.start()
         n2, n3, n4 = (self.cluster.join() for _ in range(3))
         fill(n1, "users", 1)
-        wait_until("n4's copy", lambda: all(one.get("keys") == 24 for one in shards_of(n1, "users")[0]["replicas"]))
+        wait_until("n4's copy",
+                   lambda: all(one.get("keys") == 24 for one in shards_of(n1, "users")[0]["replicas"]))
         n4.stop()
         self.run_cli("keyspace", "split", "users", "--shards=4", "--wait=1m")
         wait_until("the warning", lambda: any(

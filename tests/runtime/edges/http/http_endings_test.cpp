@@ -32,7 +32,7 @@ edge_backend no_backend() {
 }  // namespace
 
 TEST_CASE("an answer that its client does not read ends at the request's deadline, and its memory with it" *
-          doctest::skip(sanitized)) {
+          doctest::skip(sanitized) * doctest::test_suite("timed")) {
   http_options options;
   options.answers = std::make_shared<answer_budget>();
   options.unread_timeout = 200ms;
