@@ -32,7 +32,7 @@ std::vector<known_error> known_errors() {
 
 /// Returns the message as it arrives without its last `omitted` bytes.
 template <class Message>
-Message received(Message sent, std::size_t omitted) {
+Message received(const Message& sent, std::size_t omitted) {
   caf::byte_buffer bytes;
   caf::binary_serializer sink{nullptr, bytes};
   REQUIRE(sink.apply(sent));
