@@ -4,7 +4,7 @@
 # no edit here. A line that names no folder names a file pair. What they use of others' libraries stands below.
 set(external_actors protobuf::libprotobuf)
 set(external_actors_shell CAF::core Threads::Threads)
-set(external_runtime_replicated_codec CAF::core protobuf::libprotobuf nlohmann_json::nlohmann_json)
+set(external_runtime_framework_replicated_codec CAF::core protobuf::libprotobuf nlohmann_json::nlohmann_json)
 set(external_runtime_files OpenSSL::Crypto)
 set(external_runtime_tls OpenSSL::SSL OpenSSL::Crypto)
 set(external_runtime_http_client Boost::headers OpenSSL::SSL OpenSSL::Crypto Threads::Threads)
@@ -21,6 +21,7 @@ set(external_etcd_api OpenSSL::Crypto)
 set(external_etcd_files OpenSSL::Crypto)
 set(external_etcd_mode quorate_external::yaml-cpp)
 set(external_etcd_node quorate_external::prometheus-cpp-core)
+set(external_runtime_effects protobuf::libprotobuf)
 set(external_runtime_etcd_files protobuf::libprotobuf)
 set(external_runtime_etcd_mode protobuf::libprotobuf)
 set(external_runtime_edges_http_pages nlohmann_json::nlohmann_json OpenSSL::Crypto)
@@ -41,6 +42,7 @@ set(quorate_umbrellas actors protocols balancers sync)
 
 # The same for released targets that provide more than their folder needs.
 set(also_in_runtime_edges_etcd etcd_api)
+set(also_in_runtime_effects runtime_framework_effects)
 set(also_in_runtime_embed runtime_storage)
 set(also_in_runtime_etcd_files etcd_files)
 set(also_in_runtime_etcd_mode etcd_mode)
@@ -249,8 +251,14 @@ endforeach()
 
 # The names that these libraries had in earlier releases.
 quorate_library(runtime_edges_grpc LINK quorate_etcd_grpc)
+quorate_library(runtime_handle LINK quorate_runtime_framework_handles)
+quorate_library(runtime_instances LINK quorate_runtime_framework_pools_instances)
 quorate_library(runtime_legacy LINK quorate_compat_node)
+quorate_library(runtime_pools LINK quorate_runtime_framework_pools)
+quorate_library(runtime_replicated LINK quorate_runtime_framework_replicated)
+quorate_library(runtime_replicated_codec LINK quorate_runtime_framework_replicated_codec)
 quorate_library(runtime_snapshot_file LINK quorate_runtime_recovery_snapshot_file)
+quorate_library(runtime_workflows LINK quorate_runtime_framework_workflows quorate_runtime_machines)
 
 # The second release had its running_node in this library.
 quorate_library(program LINK quorate_program_core quorate_runtime_legacy)

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "actors/message.hpp"
-#include "runtime/replicated/handler_effects.hpp"
+#include "runtime/framework/replicated/handler_effects.hpp"
 
 #include <optional>
 #include <string>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "quorate/builtin.hpp"
 
-#include "runtime/handle/subscription_actor.hpp"
+#include "runtime/framework/handles/subscription_actor.hpp"
 #include "runtime/machines/append_log_format.hpp"
 #include "runtime/machines/kv/reading.hpp"
 #include "runtime/machines/kv/watching.hpp"

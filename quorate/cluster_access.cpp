@@ -3,10 +3,10 @@
 
 #include "runtime/client/callback_thread.hpp"
 #include "runtime/client/client_actor.hpp"
-#include "runtime/effects/effect_rows.hpp"
-#include "runtime/handle/event_reader.hpp"
-#include "runtime/handle/handle_actor.hpp"
-#include "runtime/replicated/pool_interface.hpp"
+#include "runtime/framework/effects/effect_rows.hpp"
+#include "runtime/framework/handles/event_reader.hpp"
+#include "runtime/framework/handles/handle_actor.hpp"
+#include "runtime/framework/replicated/pool_interface.hpp"
 #include "runtime/shards/shard_scope.hpp"
 
 #include <caf/scheduled_actor.hpp>

@@ -20,8 +20,8 @@
 #include "quorate/pool_handle.hpp"
 #include "quorate/replicate.hpp"
 #include "quorate/workflow_handle.hpp"
-#include "runtime/handle/handle_operation.hpp"
-#include "runtime/handle/handle_types.hpp"
+#include "runtime/framework/handles/handle_operation.hpp"
+#include "runtime/framework/handles/handle_types.hpp"
 
 #include <caf/actor_system.hpp>
 #include <caf/expected.hpp>

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Starts the readers of an actor's events: subscribers, workers and waits.
 #include "quorate/cluster_access.hpp"
-#include "runtime/effects/effect_rows.hpp"
-#include "runtime/effects/event_table.hpp"
-#include "runtime/effects/workflow_requests.hpp"
-#include "runtime/handle/event_reader.hpp"
+#include "runtime/framework/effects/effect_rows.hpp"
+#include "runtime/framework/effects/event_table.hpp"
+#include "runtime/framework/effects/workflow_requests.hpp"
+#include "runtime/framework/handles/event_reader.hpp"
 #include "runtime/shards/shard_scope.hpp"
 
 #include <caf/event_based_actor.hpp>

@@ -11,9 +11,9 @@
 // order differs between processes. docs/actors.md describes how types may change.
 #pragma once
 
-#include "runtime/replicated/codec/inspected_type.hpp"
-#include "runtime/replicated/codec/type_checks.hpp"
-#include "runtime/replicated/codec/value_codec.hpp"
+#include "runtime/framework/replicated/codec/inspected_type.hpp"
+#include "runtime/framework/replicated/codec/type_checks.hpp"
+#include "runtime/framework/replicated/codec/value_codec.hpp"
 
 #include <caf/detail/type_traits.hpp>
 #include <caf/inspector_access.hpp>

@@ -7,7 +7,7 @@
 #pragma once
 
 #include "quorate/state.hpp"
-#include "runtime/workflows/workflow_definition.hpp"
+#include "runtime/framework/workflows/workflow_definition.hpp"
 
 #include <caf/type_id.hpp>
 

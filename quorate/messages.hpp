@@ -26,8 +26,8 @@
 // Quorate reserves the IDs 900 to 999 and 9,100 to 14,095.
 #pragma once
 
-#include "runtime/replicated/codec/inspected_type.hpp"
-#include "runtime/replicated/codec/type_checks.hpp"
+#include "runtime/framework/replicated/codec/inspected_type.hpp"
+#include "runtime/framework/replicated/codec/type_checks.hpp"
 
 #include <caf/detail/make_meta_object.hpp>
 #include <caf/type_id.hpp>

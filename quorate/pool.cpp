@@ -2,7 +2,7 @@
 #include "quorate/pool.hpp"
 
 #include "actors/wording.hpp"
-#include "runtime/handle/handle_operation.hpp"
+#include "runtime/framework/handles/handle_operation.hpp"
 
 #include <caf/scheduled_actor.hpp>
 

@@ -18,7 +18,7 @@
 
 #include "quorate/cluster_access.hpp"
 #include "quorate/errors.hpp"
-#include "runtime/instances/pool_definition.hpp"
+#include "runtime/framework/pools/instances/pool_definition.hpp"
 
 #include <caf/actor_system.hpp>
 #include <caf/detail/type_traits.hpp>

@@ -5,7 +5,7 @@
 
 #include "quorate/actor_traits.hpp"
 #include "quorate/codec.hpp"
-#include "runtime/handle/handle_operation.hpp"
+#include "runtime/framework/handles/handle_operation.hpp"
 
 #include <caf/typed_actor.hpp>
 

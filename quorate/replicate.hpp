@@ -32,8 +32,8 @@
 #include "quorate/codec.hpp"
 #include "quorate/split.hpp"
 #include "quorate/state.hpp"
-#include "runtime/replicated/actor_definition.hpp"
-#include "runtime/replicated/actor_request.hpp"
+#include "runtime/framework/replicated/actor_definition.hpp"
+#include "runtime/framework/replicated/actor_request.hpp"
 
 #include <algorithm>
 #include <memory>

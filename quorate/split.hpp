@@ -10,7 +10,7 @@
 // that has none. A rule can be added at any time. Once all members' programs have it, it cannot be changed or removed.
 #pragma once
 
-#include "runtime/replicated/actor_definition.hpp"
+#include "runtime/framework/replicated/actor_definition.hpp"
 
 #include <algorithm>
 #include <array>

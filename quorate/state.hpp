@@ -15,10 +15,10 @@
 
 #include "quorate/actor_traits.hpp"
 #include "quorate/codec.hpp"
-#include "runtime/replicated/collection.hpp"
-#include "runtime/replicated/event_types.hpp"
-#include "runtime/replicated/handler_effects.hpp"
-#include "runtime/replicated/ordered_keys.hpp"
+#include "runtime/framework/replicated/collection.hpp"
+#include "runtime/framework/replicated/event_types.hpp"
+#include "runtime/framework/replicated/handler_effects.hpp"
+#include "runtime/framework/replicated/ordered_keys.hpp"
 
 #include <algorithm>
 #include <chrono>

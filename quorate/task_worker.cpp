@@ -3,8 +3,8 @@
 #include "actors/limits.hpp"
 #include "quorate/cluster_access.hpp"
 #include "runtime/client/backend.hpp"
-#include "runtime/effects/workflow_requests.hpp"
-#include "runtime/handle/actor_inbox.hpp"
+#include "runtime/framework/effects/workflow_requests.hpp"
+#include "runtime/framework/handles/actor_inbox.hpp"
 #include "runtime/machines/actor_machine.hpp"
 
 namespace quorate {

@@ -3,9 +3,9 @@
 #include "quorate/workflow_handle.hpp"
 
 #include "quorate/cluster_access.hpp"
-#include "runtime/handle/event_reader.hpp"
+#include "runtime/framework/handles/event_reader.hpp"
+#include "runtime/framework/workflows/run_replay.hpp"
 #include "runtime/state/store_keys.hpp"
-#include "runtime/workflows/run_replay.hpp"
 
 #include <array>
 

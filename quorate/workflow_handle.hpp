@@ -5,7 +5,7 @@
 
 #include "quorate/workflow.hpp"
 #include "quorate/workflow_messages.hpp"
-#include "runtime/handle/handle_operation.hpp"
+#include "runtime/framework/handles/handle_operation.hpp"
 
 #include <caf/event_based_actor.hpp>
 #include <caf/expected.hpp>

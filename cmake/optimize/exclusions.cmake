@@ -5,7 +5,7 @@
 set(unprofiled quorate_runtime_version quorate_fast_node quorate_compat_replica)
 if(PROJECT_IS_TOP_LEVEL)
   # These are on the request path only of users' programs, and not of node_runtime.
-  foreach(folder IN ITEMS runtime/client runtime/pools runtime/embed quorate/node)
+  foreach(folder IN ITEMS runtime/client runtime/framework/pools runtime/embed quorate/node)
     quorate_compiled_in(library ${folder})
     list(APPEND unprofiled ${library})
   endforeach()

@@ -2,9 +2,9 @@
 #include "runtime/auth/request_guard.hpp"
 
 #include "runtime/auth/access_requests.hpp"
+#include "runtime/framework/replicated/requested_message.hpp"
 #include "runtime/messages/local_messages.hpp"
 #include "runtime/messages/stored_texts.hpp"
-#include "runtime/replicated/requested_message.hpp"
 
 #include <array>
 

@@ -2,7 +2,7 @@
 #include "runtime/client/client_pools.hpp"
 
 #include "actors/ensure.hpp"
-#include "runtime/replicated/actor_request.hpp"
+#include "runtime/framework/replicated/actor_request.hpp"
 
 #include <algorithm>
 #include <utility>

@@ -4,7 +4,7 @@
 #include "actors/ensure.hpp"
 #include "actors/limits.hpp"
 #include "runtime/embed/local_node.hpp"
-#include "runtime/instances/pool_host.hpp"
+#include "runtime/framework/pools/instances/pool_host.hpp"
 #include "runtime/messages/shell/register_messages.hpp"
 #include "runtime/setup/node_of_spec.hpp"
 #include "runtime/setup/pools_of_spec.hpp"

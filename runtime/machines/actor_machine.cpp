@@ -2,8 +2,8 @@
 #include "runtime/machines/actor_machine.hpp"
 
 #include "actors/ensure.hpp"
-#include "runtime/effects/singleton_leases.hpp"
-#include "runtime/machines/actor_host.hpp"
+#include "runtime/framework/effects/singleton_leases.hpp"
+#include "runtime/framework/host/actor_host.hpp"
 #include "runtime/machines/append_log.hpp"
 #include "runtime/machines/kv/key_value.hpp"
 #include "runtime/machines/sequenced_services.hpp"

@@ -2,9 +2,9 @@
 // The state machine of a cluster with replicated actors.
 #pragma once
 
-#include "runtime/machines/actor_meter.hpp"
+#include "runtime/framework/host/actor_meter.hpp"
+#include "runtime/framework/replicated/actor_definition.hpp"
 #include "runtime/machines/machines.hpp"
-#include "runtime/replicated/actor_definition.hpp"
 
 #include <span>
 #include <string_view>

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Starts, updates and ends the groups of a node's shards.
 #include "actors/role_host.hpp"
+#include "runtime/framework/pools/pool_router.hpp"
+#include "runtime/framework/pools/pool_service.hpp"
 #include "runtime/node/group_replay.hpp"
 #include "runtime/node/node.hpp"
 #include "runtime/placement/planner.hpp"
 #include "runtime/placement/reconciler.hpp"
-#include "runtime/pools/pool_router.hpp"
-#include "runtime/pools/pool_service.hpp"
 #include "runtime/routing/router.hpp"
 #include "runtime/routing/shard_service.hpp"
 #include "runtime/state/store_keys.hpp"

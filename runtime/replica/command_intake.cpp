@@ -3,10 +3,10 @@
 
 #include "actors/machine_extensions.hpp"
 #include "actors/program_features.hpp"
-#include "runtime/effects/service_rows.hpp"
-#include "runtime/effects/singleton_leases.hpp"
+#include "runtime/framework/effects/service_rows.hpp"
+#include "runtime/framework/effects/singleton_leases.hpp"
+#include "runtime/framework/replicated/pool_interface.hpp"
 #include "runtime/messages/opening_nonce.hpp"
-#include "runtime/replicated/pool_interface.hpp"
 #include "runtime/shards/cut_state.hpp"
 
 #include <utility>

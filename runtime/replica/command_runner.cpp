@@ -9,7 +9,7 @@
 #include "actors/probe_view.hpp"
 #include "actors/storage_failure.hpp"
 #include "actors/wording.hpp"
-#include "runtime/replicated/requested_message.hpp"
+#include "runtime/framework/replicated/requested_message.hpp"
 
 #include <algorithm>
 #include <exception>

@@ -6,7 +6,7 @@
 #include "actors/execution_scope.hpp"
 #include "actors/limits.hpp"
 #include "actors/machine_extensions.hpp"
-#include "runtime/effects/service_rows.hpp"
+#include "runtime/framework/effects/service_rows.hpp"
 #include "runtime/messages/query_notice.hpp"
 #include "runtime/replica/command_runner.hpp"
 #include "runtime/replica/cut_query.hpp"

@@ -7,7 +7,7 @@
 #include "actors/machine_extensions.hpp"
 #include "actors/members.hpp"
 #include "actors/rare.hpp"
-#include "runtime/effects/effects_driver.hpp"
+#include "runtime/framework/effects/effects_driver.hpp"
 #include "runtime/replica/question_numbers.hpp"
 #include "runtime/replica/state_restore.hpp"
 

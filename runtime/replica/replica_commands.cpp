@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // How a replica accepts commands, proposes them and withdraws them.
-#include "runtime/effects/effects_driver.hpp"
+#include "runtime/framework/effects/effects_driver.hpp"
 #include "runtime/replica/replica.hpp"
 #include "runtime/shards/pruning_machine.hpp"
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // How a replica carries out what shard_duties, resting_clocks and effects_driver decide.
 #include "actors/ensure.hpp"
-#include "runtime/effects/effects_driver.hpp"
+#include "runtime/framework/effects/effects_driver.hpp"
 #include "runtime/replica/replica.hpp"
 
 #include <algorithm>

@@ -3,8 +3,8 @@
 #include "runtime/replica/replica.hpp"
 
 #include "runtime/access/view_with_rules.hpp"
-#include "runtime/effects/majority_clock.hpp"
-#include "runtime/effects/service_rows.hpp"
+#include "runtime/framework/effects/majority_clock.hpp"
+#include "runtime/framework/effects/service_rows.hpp"
 
 #include <algorithm>
 #include <utility>

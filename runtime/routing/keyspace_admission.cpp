@@ -6,8 +6,8 @@
 #include "actors/probe_view.hpp"
 #include "actors/wording.hpp"
 #include "runtime/access/keyspace_needs.hpp"
-#include "runtime/replicated/pool_interface.hpp"
-#include "runtime/replicated/requested_message.hpp"
+#include "runtime/framework/replicated/pool_interface.hpp"
+#include "runtime/framework/replicated/requested_message.hpp"
 #include "runtime/shards/shard_position.hpp"
 
 namespace quorate {

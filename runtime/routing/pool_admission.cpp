@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/routing/pool_admission.hpp"
 
+#include "runtime/framework/replicated/actor_request.hpp"
+#include "runtime/framework/replicated/pool_interface.hpp"
 #include "runtime/members/feature_level.hpp"
-#include "runtime/replicated/actor_request.hpp"
-#include "runtime/replicated/pool_interface.hpp"
 
 namespace quorate {
 

@@ -2,13 +2,13 @@
 #include "runtime/server/actor_survey.hpp"
 
 #include "actors/storage_failure.hpp"
-#include "runtime/effects/effect_admin.hpp"
-#include "runtime/effects/event_table.hpp"
+#include "runtime/framework/effects/effect_admin.hpp"
+#include "runtime/framework/effects/event_table.hpp"
+#include "runtime/framework/replicated/actor_features.hpp"
 #include "runtime/machines/actor_machine.hpp"
 #include "runtime/machines/services.hpp"
 #include "runtime/observe/console_feed.hpp"
 #include "runtime/recovery/disk_shard_stores.hpp"
-#include "runtime/replicated/actor_features.hpp"
 #include "runtime/state/machine_view.hpp"
 #include "runtime/transport/accounts.hpp"
 

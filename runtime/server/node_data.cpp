@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/server/node_data.hpp"
 
-#include "runtime/instances/pool_host.hpp"
+#include "runtime/framework/pools/instances/pool_host.hpp"
 #include "runtime/machines/services.hpp"
 #include "runtime/observe/cluster_page.hpp"
 #include "runtime/placement/admin_decision.hpp"

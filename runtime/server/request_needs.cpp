@@ -3,9 +3,9 @@
 
 #include "actors/admission_hooks.hpp"
 #include "runtime/access/keyspace_needs.hpp"
+#include "runtime/framework/replicated/actor_request.hpp"
 #include "runtime/machines/machines.hpp"
 #include "runtime/replica/command_runner.hpp"
-#include "runtime/replicated/actor_request.hpp"
 
 namespace quorate {
 

@@ -3,8 +3,8 @@
 // Internal header: it may change in any release.
 #pragma once
 
-#include "runtime/effects/effect_tables.hpp"
-#include "runtime/effects/service_rows.hpp"
+#include "runtime/framework/effects/effect_tables.hpp"
+#include "runtime/framework/effects/service_rows.hpp"
 #include "runtime/machines/actor_machine.hpp"
 #include "runtime/members/member_features.hpp"
 #include "runtime/recovery/snapshot_loader.hpp"

@@ -4,7 +4,7 @@
 #include "runtime/edges/http/http_backend.hpp"
 #include "runtime/edges/http/pages/custom_routes.hpp"
 #include "runtime/files/process_limits.hpp"
-#include "runtime/instances/pool_host.hpp"
+#include "runtime/framework/pools/instances/pool_host.hpp"
 #include "runtime/machines/machines.hpp"
 #include "runtime/messages/shell/register_messages.hpp"
 #include "runtime/observe/console_feed.hpp"

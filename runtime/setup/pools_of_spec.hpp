@@ -3,7 +3,7 @@
 // Internal header: it may change in any release.
 #pragma once
 
-#include "runtime/pools/pool_setup.hpp"
+#include "runtime/framework/pools/pool_setup.hpp"
 #include "runtime/spec/cluster_spec.hpp"
 
 #include <span>

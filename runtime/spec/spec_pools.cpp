@@ -3,7 +3,7 @@
 #include "actors/spelling.hpp"
 #include "actors/user_name.hpp"
 #include "actors/wording.hpp"
-#include "runtime/replicated/pool_interface.hpp"
+#include "runtime/framework/replicated/pool_interface.hpp"
 #include "runtime/spec/spec_reader.hpp"
 
 #include <fnmatch.h>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "runtime/handle/request_pipeline.hpp"
+#include "runtime/framework/handles/request_pipeline.hpp"
 
 #include "actors/prng.hpp"
 #include "runtime/machines/append_log.hpp"

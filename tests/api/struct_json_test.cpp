@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "runtime/replicated/codec/struct_json.hpp"
+#include "runtime/framework/replicated/codec/struct_json.hpp"
 
 #include "quorate/messages.hpp"
 #include "quorate/replicate.hpp"
-#include "runtime/replicated/codec/json_codec.hpp"
+#include "runtime/framework/replicated/codec/json_codec.hpp"
 
 #include <doctest/doctest.h>
 #include <google/protobuf/source_context.pb.h>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The claims of workers that wait for each other's shards, or whose keyspace gets more shards.
 #include "actors/probe_view.hpp"
-#include "runtime/effects/event_table.hpp"
-#include "runtime/handle/event_reader.hpp"
+#include "runtime/framework/effects/event_table.hpp"
+#include "runtime/framework/handles/event_reader.hpp"
 #include "runtime/shards/shard_count.hpp"
 #include "runtime/shards/shard_scope.hpp"
 #include "runtime/state/machine_view.hpp"

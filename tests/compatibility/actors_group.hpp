@@ -4,7 +4,7 @@
 
 #include "actors/memory/memory_store.hpp"
 #include "actors/shard_aware.hpp"
-#include "runtime/effects/service_rows.hpp"
+#include "runtime/framework/effects/service_rows.hpp"
 #include "runtime/machines/actor_machine.hpp"
 #include "runtime/members/member_features.hpp"
 #include "runtime/replica/executor.hpp"

@@ -2,7 +2,7 @@
 // Random requests of consumers and administrators, most of which refer to rows that the group has.
 #pragma once
 
-#include "runtime/effects/effect_tables.hpp"
+#include "runtime/framework/effects/effect_tables.hpp"
 #include "tests/compatibility/actors_group.hpp"
 #include "tests/compatibility/draws.hpp"
 

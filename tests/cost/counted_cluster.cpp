@@ -2,7 +2,7 @@
 #include "tests/cost/counted_cluster.hpp"
 
 #include "actors/ensure.hpp"
-#include "runtime/instances/pool_host.hpp"
+#include "runtime/framework/pools/instances/pool_host.hpp"
 #include "runtime/node/shell/node_host.hpp"
 #include "runtime/setup/node_of_spec.hpp"
 #include "runtime/setup/pools_of_spec.hpp"

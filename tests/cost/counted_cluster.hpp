@@ -4,7 +4,7 @@
 
 #include "actors/state_machine.hpp"
 #include "actors/traffic.hpp"
-#include "runtime/instances/pool_definition.hpp"
+#include "runtime/framework/pools/instances/pool_definition.hpp"
 #include "runtime/machines/machines.hpp"
 #include "runtime/messages/feed_messages.hpp"
 #include "runtime/spec/cluster_spec.hpp"

@@ -2,7 +2,7 @@
 #include "tests/pools/pool_world.hpp"
 
 #include "balancers/registry.hpp"
-#include "runtime/replicated/actor_request.hpp"
+#include "runtime/framework/replicated/actor_request.hpp"
 #include "runtime/shards/pool_members.hpp"
 
 namespace pools_test {

@@ -5,9 +5,9 @@
 
 #include "actors/no_rows.hpp"
 #include "runtime/client/client_pools.hpp"
-#include "runtime/pools/instance_group.hpp"
-#include "runtime/pools/pool_router.hpp"
-#include "runtime/pools/pool_service.hpp"
+#include "runtime/framework/pools/instance_group.hpp"
+#include "runtime/framework/pools/pool_router.hpp"
+#include "runtime/framework/pools/pool_service.hpp"
 #include "runtime/state/machine_view.hpp"
 
 #include <functional>

@@ -54,7 +54,7 @@ run() {
 
 exported_flags=$(<"$build/exported_flags")
 compile main "-O0 -DDOCTEST_CONFIG_IMPLEMENT_WITH_MAIN" doctest/doctest.h
-compile product "$exported_flags" runtime/replicated/codec/*.cpp actors/{ensure,protobuf_versions,wording}.cpp
+compile product "$exported_flags" runtime/framework/replicated/codec/*.cpp actors/{ensure,protobuf_versions,wording}.cpp
 compile tests "$exported_flags" tests/runtime/replicated/{codec,portable_state}_test.cpp tests/actors/{bytes,hash,key_less,prng}_test.cpp
 run tests
 grep -q crc32cx "$work/instructions" || { echo "the CRC instruction was not executed"; exit 1; }

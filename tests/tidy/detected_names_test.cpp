@@ -37,18 +37,17 @@ std::string names_in(std::initializer_list<const char*> folders, const std::rege
 
 TEST_CASE("the framework gives no further member of a user's class a meaning") {
   const std::regex member{R"(\b(?:Class|Pool|Flow|Message|Value|T)::(?:template )?([a-z_]+))"};
-  CHECK(names_in({"quorate", "runtime/replicated"}, member) ==
+  CHECK(names_in({"quorate", "runtime/framework/replicated"}, member) ==
         "asked default_instance descriptor frees_space handle idempotent internal key key_type keyspace "
         "mapped_type message message_name question_type run signals split value_type version");
 }
 
 TEST_CASE("no further message name is built in") {
   const std::regex name{R"re("quorate\.([\w.]+)")re"};
-  CHECK(names_in({"quorate", "runtime/access", "runtime/effects", "runtime/instances", "runtime/machines",
-                  "runtime/pools", "runtime/replicated", "runtime/workflows"},
-                 name) == "workflow. workflow.Answer workflow.Cancel workflow.List workflow.Retry "
-                          "workflow.Show workflow.TaskDone "
-                          "workflow.Terminate workflow.Wake workflow_wire.Ended");
+  CHECK(names_in({"quorate", "runtime/access", "runtime/framework", "runtime/machines"}, name) ==
+        "workflow. workflow.Answer workflow.Cancel workflow.List workflow.Retry "
+        "workflow.Show workflow.TaskDone "
+        "workflow.Terminate workflow.Wake workflow_wire.Ended");
 }
 
 }  // namespace quorate::tidy::detected_names_test

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Single turns of a run, in states that a cluster takes too long to reach.
 #include "actors/probe_view.hpp"
-#include "runtime/effects/effect_tables.hpp"
-#include "runtime/effects/event_table.hpp"
-#include "runtime/effects/workflow_requests.hpp"
-#include "runtime/machines/actor_host.hpp"
+#include "runtime/framework/effects/effect_tables.hpp"
+#include "runtime/framework/effects/event_table.hpp"
+#include "runtime/framework/effects/workflow_requests.hpp"
+#include "runtime/framework/host/actor_host.hpp"
 #include "runtime/state/machine_view.hpp"
 #include "tests/workflows/program.hpp"
 

@@ -7,7 +7,7 @@
 #include "runtime/edges/edge.hpp"
 #include "runtime/edges/shell/client_service.hpp"
 #include "runtime/files/process_limits.hpp"
-#include "runtime/instances/pool_host.hpp"
+#include "runtime/framework/pools/instances/pool_host.hpp"
 #include "runtime/members/founding.hpp"
 #include "runtime/members/membership.hpp"
 #include "runtime/node/shell/keyspace_streams.hpp"

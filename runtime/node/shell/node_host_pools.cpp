@@ -2,12 +2,12 @@
 // Connects a node's roles to its pools.
 #include "runtime/auth/access_control.hpp"
 #include "runtime/client/in_process_backend.hpp"
-#include "runtime/instances/pool_host.hpp"
+#include "runtime/framework/pools/instances/pool_host.hpp"
+#include "runtime/framework/pools/pool_router.hpp"
+#include "runtime/framework/pools/pool_service.hpp"
 #include "runtime/messages/shell/pool_type_ids.hpp"
 #include "runtime/node/shell/node_host.hpp"
 #include "runtime/node/shell/node_runner.hpp"
-#include "runtime/pools/pool_router.hpp"
-#include "runtime/pools/pool_service.hpp"
 #include "runtime/routing/router.hpp"
 #include "runtime/shards/pool_members.hpp"
 

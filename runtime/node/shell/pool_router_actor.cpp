@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "actors/shell/spawn_role.hpp"
+#include "runtime/framework/pools/pool_router.hpp"
 #include "runtime/messages/shell/pool_type_ids.hpp"
-#include "runtime/pools/pool_router.hpp"
 
 QUORATE_ACTOR_OF(quorate::pool_router)

@@ -4,7 +4,7 @@
 #include "actors/storage_failure.hpp"
 #include "actors/wording.hpp"
 #include "runtime/embed/local_cluster.hpp"
-#include "runtime/instances/pool_host.hpp"
+#include "runtime/framework/pools/instances/pool_host.hpp"
 #include "runtime/machines/actor_machine.hpp"
 #include "runtime/members/member_features.hpp"
 #include "tests/harness/caf/deterministic_system.hpp"

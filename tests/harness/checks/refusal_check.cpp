@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "actors/limits.hpp"
-#include "runtime/replicated/actor_request.hpp"
+#include "runtime/framework/replicated/actor_request.hpp"
 #include "tests/harness/checks/checks.hpp"
 #include "tests/harness/core/transcript.hpp"
 

@@ -2,11 +2,11 @@
 #include "tests/process/secrecy/raw_requests.hpp"
 
 #include "actors/wording.hpp"
-#include "runtime/effects/workflow_requests.hpp"
+#include "runtime/framework/effects/workflow_requests.hpp"
+#include "runtime/framework/replicated/actor_request.hpp"
 #include "runtime/machines/append_log_format.hpp"
 #include "runtime/machines/kv/kv.pb.h"
 #include "runtime/machines/sequenced_services.hpp"
-#include "runtime/replicated/actor_request.hpp"
 
 namespace quorate::testing::secrecy {
 

@@ -3,7 +3,7 @@
 
 #include "actors/service.hpp"
 #include "actors/wording.hpp"
-#include "runtime/effects/workflow_requests.hpp"
+#include "runtime/framework/effects/workflow_requests.hpp"
 #include "runtime/machines/append_log_format.hpp"
 #include "runtime/machines/kv/kv.pb.h"
 #include "runtime/shards/shard_scope.hpp"

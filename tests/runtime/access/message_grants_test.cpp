@@ -4,12 +4,12 @@
 #include "actors/memory/memory_store.hpp"
 #include "runtime/access/keyspace_needs.hpp"
 #include "runtime/access/message_grants.hpp"
+#include "runtime/framework/replicated/actor_request.hpp"
 #include "runtime/machines/actor_machine.hpp"
 #include "runtime/machines/sequenced_services.hpp"
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/replica/command_runner.hpp"
 #include "runtime/replica/executor.hpp"
-#include "runtime/replicated/actor_request.hpp"
 #include "tests/runtime/machines/tally_machine.hpp"
 
 #include <doctest/doctest.h>

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // How administrators list and repair the stored timers and messages of replicated actors.
-#include "runtime/effects/effect_admin.hpp"
+#include "runtime/framework/effects/effect_admin.hpp"
 
 #include "actors/prng.hpp"
 #include "actors/probe_view.hpp"
-#include "runtime/effects/event_table.hpp"
+#include "runtime/framework/effects/event_table.hpp"
 #include "runtime/state/machine_view.hpp"
 
 #include <doctest/doctest.h>

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The stored timers and events of replicated actors, and the courier's protocol.
 #include "actors/prng.hpp"
-#include "runtime/effects/courier.hpp"
-#include "runtime/effects/event_table.hpp"
-#include "runtime/machines/actor_host.hpp"
-#include "runtime/replicated/handler_effects.hpp"
+#include "runtime/framework/effects/courier.hpp"
+#include "runtime/framework/effects/event_table.hpp"
+#include "runtime/framework/host/actor_host.hpp"
+#include "runtime/framework/replicated/handler_effects.hpp"
 #include "runtime/state/machine_view.hpp"
 
 #include "actors/probe_view.hpp"

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The time of actors' commands, and when and how many of their timers and messages run.
 #include "actors/probe_view.hpp"
-#include "runtime/effects/effect_tables.hpp"
-#include "runtime/effects/effects_driver.hpp"
-#include "runtime/effects/service_rows.hpp"
-#include "runtime/machines/actor_host.hpp"
+#include "runtime/framework/effects/effect_tables.hpp"
+#include "runtime/framework/effects/effects_driver.hpp"
+#include "runtime/framework/effects/service_rows.hpp"
+#include "runtime/framework/host/actor_host.hpp"
+#include "runtime/framework/replicated/actor_features.hpp"
+#include "runtime/framework/replicated/handler_effects.hpp"
 #include "runtime/machines/services.hpp"
-#include "runtime/replicated/actor_features.hpp"
-#include "runtime/replicated/handler_effects.hpp"
 #include "runtime/state/machine_view.hpp"
 
 #include <doctest/doctest.h>

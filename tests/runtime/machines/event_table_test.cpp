@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The cursors, leases and retention of a group's events.
 #include "actors/probe_view.hpp"
-#include "runtime/effects/event_retention.hpp"
+#include "runtime/framework/effects/event_retention.hpp"
 #include "runtime/state/machine_view.hpp"
 
 #include <doctest/doctest.h>

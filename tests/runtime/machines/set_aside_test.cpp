@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Events that a worker sets aside, and their retries.
 #include "actors/probe_view.hpp"
-#include "runtime/effects/effect_admin.hpp"
-#include "runtime/effects/event_table.hpp"
+#include "runtime/framework/effects/effect_admin.hpp"
+#include "runtime/framework/effects/event_table.hpp"
 #include "runtime/state/machine_view.hpp"
 
 #include <doctest/doctest.h>

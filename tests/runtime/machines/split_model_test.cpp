@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Splits two keyspaces of real actor hosts at random moments, while real couriers and modelled workers use a network that
 // loses, repeats and delays messages. Consensus is taken as given, and all shards of a keyspace split at once.
-#include "runtime/effects/courier.hpp"
-#include "runtime/effects/shard_lineage.hpp"
-#include "runtime/replicated/actor_features.hpp"
+#include "runtime/framework/effects/courier.hpp"
+#include "runtime/framework/effects/shard_lineage.hpp"
+#include "runtime/framework/replicated/actor_features.hpp"
 #include "tests/runtime/machines/split_model_actors.hpp"
 #include "tests/tier.hpp"
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The rules by which actors are divided among more shards, one at a time.
 #include "actors/wording.hpp"
-#include "runtime/replicated/actor_features.hpp"
+#include "runtime/framework/replicated/actor_features.hpp"
 #include "tests/runtime/machines/split_group.hpp"
 
 #include <doctest/doctest.h>

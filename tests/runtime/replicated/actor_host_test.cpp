@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "runtime/machines/actor_host.hpp"
+#include "runtime/framework/host/actor_host.hpp"
 
 #include "actors/bytes.hpp"
 #include "actors/memory/memory_store.hpp"

@@ -3,7 +3,7 @@
 
 #include "actors/prng.hpp"
 #include "actors/protobuf_versions.hpp"
-#include "runtime/replicated/codec/json_codec.hpp"
+#include "runtime/framework/replicated/codec/json_codec.hpp"
 
 #include <doctest/doctest.h>
 #include <google/protobuf/struct.pb.h>

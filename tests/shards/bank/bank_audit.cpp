@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tests/shards/bank/bank_audit.hpp"
 
-#include "runtime/effects/effect_tables.hpp"
+#include "runtime/framework/effects/effect_tables.hpp"
 
 #include <algorithm>
 

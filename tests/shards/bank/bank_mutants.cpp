@@ -3,8 +3,8 @@
 
 #include "actors/machine_wrapper.hpp"
 #include "protocols/messages.hpp"
-#include "runtime/effects/event_table.hpp"
-#include "runtime/effects/majority_clock.hpp"
+#include "runtime/framework/effects/event_table.hpp"
+#include "runtime/framework/effects/majority_clock.hpp"
 #include "runtime/machines/services.hpp"
 #include "runtime/shards/keyspace_messages.hpp"
 #include "runtime/state/store_keys.hpp"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tests/shards/bank/bank_workload.hpp"
 
-#include "runtime/effects/effect_tables.hpp"
+#include "runtime/framework/effects/effect_tables.hpp"
 #include "runtime/machines/actor_machine.hpp"
 #include "runtime/machines/services.hpp"
 #include "runtime/shards/shard_scope.hpp"

@@ -2,7 +2,7 @@
 // Runs the bank in the simulator.
 #pragma once
 
-#include "runtime/replicated/actor_definition.hpp"
+#include "runtime/framework/replicated/actor_definition.hpp"
 #include "tests/harness/sim/simulator.hpp"
 
 namespace quorate::testing::bank {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tests/shards/bank/payments_mutants.hpp"
 
-#include "runtime/effects/effect_rows.hpp"
-#include "runtime/effects/workflow_requests.hpp"
-#include "runtime/workflows/run_store.hpp"
+#include "runtime/framework/effects/effect_rows.hpp"
+#include "runtime/framework/effects/workflow_requests.hpp"
+#include "runtime/framework/workflows/run_store.hpp"
 #include "tests/shards/bank/bank_shapes.hpp"
 #include "tests/shards/bank/payments.hpp"
 

@@ -2,8 +2,8 @@
 #include "tests/shards/bank/payments_workload.hpp"
 
 #include "actors/machine_wrapper.hpp"
-#include "runtime/effects/effect_tables.hpp"
-#include "runtime/effects/workflow_requests.hpp"
+#include "runtime/framework/effects/effect_tables.hpp"
+#include "runtime/framework/effects/workflow_requests.hpp"
 #include "runtime/machines/actor_machine.hpp"
 #include "runtime/machines/services.hpp"
 #include "runtime/shards/shard_scope.hpp"

@@ -10,9 +10,9 @@
 #include "runtime/edges/http/pages/kv_json.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
 #include "runtime/encoding/number.hpp"
+#include "runtime/framework/replicated/actor_request.hpp"
 #include "runtime/members/feature_level.hpp"
 #include "runtime/messages/stored_texts.hpp"
-#include "runtime/replicated/actor_request.hpp"
 #include "runtime/secrets/passwords.hpp"
 
 #include <algorithm>

@@ -3,13 +3,13 @@
 #include "runtime/edges/http/http_options.hpp"
 #include "runtime/edges/http/json_text.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
-#include "runtime/effects/effect_admin.hpp"
-#include "runtime/effects/event_retention.hpp"
 #include "runtime/encoding/base64.hpp"
 #include "runtime/encoding/hex.hpp"
+#include "runtime/framework/effects/effect_admin.hpp"
+#include "runtime/framework/effects/event_retention.hpp"
+#include "runtime/framework/replicated/codec/json_codec.hpp"
 #include "runtime/gateway/monitor_backend.hpp"
 #include "runtime/machines/actor_machine.hpp"
-#include "runtime/replicated/codec/json_codec.hpp"
 
 #include <nlohmann/json.hpp>
 

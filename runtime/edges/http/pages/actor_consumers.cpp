@@ -2,7 +2,7 @@
 // The routes with which a worker holds a consumer's lease and moves its cursor.
 #include "actors/hash.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
-#include "runtime/effects/event_table.hpp"
+#include "runtime/framework/effects/event_table.hpp"
 #include "runtime/observe/hexadecimal.hpp"
 #include "runtime/shards/shard_count.hpp"
 

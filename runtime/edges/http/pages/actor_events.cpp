@@ -8,12 +8,12 @@
 #include "runtime/edges/http/pages/kv_json.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
 #include "runtime/edges/http/pages/run_json.hpp"
-#include "runtime/effects/effect_rows.hpp"
-#include "runtime/effects/event_table.hpp"
-#include "runtime/machines/actor_batch.hpp"
+#include "runtime/framework/effects/effect_rows.hpp"
+#include "runtime/framework/effects/event_table.hpp"
+#include "runtime/framework/host/actor_batch.hpp"
+#include "runtime/framework/replicated/codec/json_codec.hpp"
+#include "runtime/framework/replicated/event_types.hpp"
 #include "runtime/machines/actor_machine.hpp"
-#include "runtime/replicated/codec/json_codec.hpp"
-#include "runtime/replicated/event_types.hpp"
 #include "runtime/shards/shard_scope.hpp"
 
 #include <charconv>

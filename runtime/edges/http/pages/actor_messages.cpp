@@ -6,10 +6,10 @@
 #include "runtime/edges/http/json_text.hpp"
 #include "runtime/edges/http/pages/json_body.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
-#include "runtime/effects/workflow_requests.hpp"
-#include "runtime/machines/actor_host.hpp"
-#include "runtime/replicated/codec/json_codec.hpp"
-#include "runtime/replicated/codec/struct_json.hpp"
+#include "runtime/framework/effects/workflow_requests.hpp"
+#include "runtime/framework/host/actor_host.hpp"
+#include "runtime/framework/replicated/codec/json_codec.hpp"
+#include "runtime/framework/replicated/codec/struct_json.hpp"
 
 namespace quorate::pages {
 

@@ -5,7 +5,7 @@
 
 #include "actors/wording.hpp"
 #include "runtime/edges/http/http_page.hpp"
-#include "runtime/replicated/actor_definition.hpp"
+#include "runtime/framework/replicated/actor_definition.hpp"
 
 namespace quorate::pages {
 

@@ -3,7 +3,7 @@
 #include "runtime/edges/http/json_text.hpp"
 #include "runtime/edges/http/pages/actor_messages.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
-#include "runtime/machines/actor_host.hpp"
+#include "runtime/framework/host/actor_host.hpp"
 #include "runtime/machines/actor_machine.hpp"
 
 #include <nlohmann/json.hpp>

@@ -3,7 +3,7 @@
 
 #include "runtime/edges/http/http_options.hpp"
 #include "runtime/edges/http/pages/custom_routes.hpp"
-#include "runtime/replicated/pool_interface.hpp"
+#include "runtime/framework/replicated/pool_interface.hpp"
 
 #include <array>
 #include <string>

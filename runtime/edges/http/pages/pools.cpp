@@ -3,11 +3,11 @@
 #include "runtime/edges/http/json_text.hpp"
 #include "runtime/edges/http/pages/actor_messages.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
-#include "runtime/effects/effect_admin.hpp"
+#include "runtime/framework/effects/effect_admin.hpp"
+#include "runtime/framework/replicated/pool_interface.hpp"
 #include "runtime/gateway/edge_backend.hpp"
 #include "runtime/machines/actor_machine.hpp"
 #include "runtime/messages/pools.pb.h"
-#include "runtime/replicated/pool_interface.hpp"
 
 #include <nlohmann/json.hpp>
 

@@ -3,8 +3,8 @@
 
 #include "runtime/edges/http/json_text.hpp"
 #include "runtime/edges/http/pages/kv_json.hpp"
-#include "runtime/replicated/codec/json_codec.hpp"
-#include "runtime/workflows/run_replay.hpp"
+#include "runtime/framework/replicated/codec/json_codec.hpp"
+#include "runtime/framework/workflows/run_replay.hpp"
 
 #include <algorithm>
 #include <array>

@@ -8,12 +8,12 @@
 #include "runtime/edges/http/pages/kv_json.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
 #include "runtime/edges/http/pages/run_json.hpp"
-#include "runtime/effects/event_table.hpp"
 #include "runtime/encoding/hex.hpp"
+#include "runtime/framework/effects/event_table.hpp"
+#include "runtime/framework/replicated/codec/json_codec.hpp"
+#include "runtime/framework/workflows/workflow_definition.hpp"
 #include "runtime/machines/actor_machine.hpp"
-#include "runtime/replicated/codec/json_codec.hpp"
 #include "runtime/shards/shard_scope.hpp"
-#include "runtime/workflows/workflow_definition.hpp"
 
 #include <algorithm>
 #include <sstream>

@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Decides when a member of a group proposes its due timers and delivers its messages.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "actors/state_machine.hpp"
+#include "runtime/framework/effects/courier.hpp"
+#include "runtime/framework/effects/duty_turn.hpp"
+#include "runtime/framework/effects/event_retention.hpp"
+#include "runtime/framework/effects/majority_clock.hpp"
+#include "runtime/shards/shard_map.hpp"
+
+namespace quorate {
+
+/// A part of the replica. Tick and Deliver travel as requests, so that they wait while the disks are full. An Ack frees
+/// space, and the replica proposes it directly.
+/// Invariant: nothing is sent while no timer is due and there are no letters, or while the group is paused.
+class effects_driver {
+public:
+  /// A shard stays awake for a timer that is due within this time.
+  static constexpr duration awake_before_timer = std::chrono::seconds{10};
+  /// Without progress for this long, the next member also runs timers or delivers messages.
+  static constexpr duration patience_min = std::chrono::milliseconds{500};
+
+  struct setup {
+    node_id self;
+    group_id group = {};
+    shard_selector own_shard = {};
+    std::vector<std::string> versioned_actors = {};  ///< those of this program whose version is above 1
+  };
+  struct output {
+    std::vector<client_request> requests;  ///< for group 0 unless they name a keyspace
+    std::optional<payload> ack;
+    time_point again_at = time_point::max();
+    bool busy = false;  ///< the shard must not sleep
+  };
+
+  /// `row` is null in group 0.
+  [[nodiscard]] static setup setup_for(node_id self, const shards::Shard* row, const state_machine& machine);
+  explicit effects_driver(setup given) : setup_(std::move(given)), clock_(setup_.self) {}
+
+  [[nodiscard]] majority_clock& clock() { return clock_; }
+  /// Gives the commands for actors their time, or moves them to `unstamped` while it is unknown. Returns whether the
+  /// members have to be asked for their clocks. \pre `clock` has this node's time
+  [[nodiscard]] bool stamp(std::vector<command>& fresh, std::vector<command>& unstamped,
+                           const state_machine& machine, std::span<const member> members);
+
+  /// `state` is the replica's whole store. \pre this node is one of `members`, and `clock` has its time
+  [[nodiscard]] output step(const store_view& state, std::span<const member> members, duration patience,
+                            time_point now);
+  void on(const client_reply& reply, time_point now);
+  /// Forgets the pending work, while the replica is quarantined or no member, or its shard has ended.
+  void stop();
+
+  /// Decides whether to erase handled events. `now` also passes while the shard sleeps.
+  [[nodiscard]] event_trimmer::output trim_events(store& state, std::span<const member> members,
+                                                  time_point now);
+
+  /// The time until the earliest timer of the last `step` is due, at most a day.
+  [[nodiscard]] std::optional<duration> until_next_timer(std::span<const member> members);
+
+private:
+  token send(const shard_selector& to, effect_wire::Request request, output& out);
+  void run_timers(std::span<const member> members, duration patience, time_point now, output& out);
+  void carry_letters(const store_view& rows, std::span<const member> members, duration patience,
+                     time_point now, output& out);
+
+  setup setup_;
+  majority_clock clock_;
+  effect_wire::Head head_;
+  std::uint64_t requests_ = 0;
+
+  duty_turn ticking_;
+  token tick_{};  ///< in flight, or 0
+  time_point tick_at_{};
+  recent_pace tick_pace_;
+  std::uint64_t ticks_before_ = 0;  ///< Head::ticks when the last Tick was sent
+
+  duty_turn carrying_;
+  courier courier_{setup_.own_shard.keyspace};
+  event_trimmer trimmer_;
+};
+
+}  // namespace quorate

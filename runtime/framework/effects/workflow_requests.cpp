@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/framework/effects/workflow_requests.hpp"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+
+namespace quorate {
+
+actor_request workflow_request(std::string_view workflow, std::string_view message,
+                               std::optional<std::string_view> key,
+                               const google::protobuf::MessageLite& body) {
+  return make_actor_request({workflow, message, key, body.SerializeAsString()},
+                            message == workflow_messages::show || message == workflow_messages::list);
+}
+
+std::vector<access_need> further_workflow_needs(const actor_envelope& command) {
+  if (command.message_name == workflow_messages::retry ||
+      command.message_name == workflow_messages::terminate)
+    return {{access_verb::admin}};
+  if (command.message_name != workflow_messages::task_done)
+    return {};
+  // The rights of a consumer. '0' follows '/'.
+  const std::string actor{command.actor};
+  return {{access_verb::read, 0, actor + '/', actor + '0'},
+          {access_verb::write, 0, actor + '/', actor + '0'}};
+}
+
+std::optional<std::vector<access_need>> workflow_list_needs(const actor_envelope& query) {
+  workflow_wire::List list;
+  if (query.message_name != workflow_messages::list || query.key ||
+      !list.ParseFromArray(query.message.data(), static_cast<int>(query.message.size())) ||
+      list.ranges().empty())
+    return std::nullopt;
+  const std::string actor{query.actor};
+  std::vector<access_need> needs;
+  for (const auto& range : list.ranges())
+    needs.push_back({access_verb::read, 0, actor + '/' + range.from(),
+                     range.to().empty() ? actor + '0' : actor + '/' + range.to()});
+  return needs;
+}
+
+std::string task_id(const effect_wire::Ticket& ticket) {
+  std::array<char, 16> digits{};
+  auto* const end = std::to_chars(digits.data(), digits.data() + digits.size(), ticket.run(), 16).ptr;
+  return "task-" + std::string{digits.data(), end} + '-' + std::to_string(ticket.step()) + '-' +
+         std::to_string(ticket.item());
+}
+
+std::optional<workflow_wire::Listing> merge_listings(std::span<const std::string_view> pages,
+                                                     std::uint32_t limit) {
+  workflow_wire::Listing all;
+  auto& runs = *all.mutable_runs();
+  for (workflow_wire::Listing page; const auto bytes : pages) {
+    if (!page.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())))
+      return std::nullopt;
+    runs.MergeFrom(page.runs());
+    if (page.has_next() && (!all.has_next() || page.next() < all.next()))
+      all.set_next(page.next());
+  }
+  std::sort(runs.pointer_begin(), runs.pointer_end(),
+            [](const auto* left, const auto* right) { return left->key() < right->key(); });
+  // One shard has not looked beyond its `next`.
+  while (!runs.empty() && all.has_next() && runs.rbegin()->key() >= all.next())
+    runs.RemoveLast();
+  while (static_cast<std::uint32_t>(runs.size()) > std::max(limit, 1U)) {
+    all.set_next(runs.rbegin()->key());
+    runs.RemoveLast();
+  }
+  return all;
+}
+
+}  // namespace quorate

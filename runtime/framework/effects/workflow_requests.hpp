@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The limits, encoding and permissions of the messages that every workflow handles.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "runtime/access/workflow_message_names.hpp"
+#include "runtime/effects/workflows.pb.h"
+#include "runtime/framework/replicated/actor_request.hpp"
+
+#include <span>
+#include <vector>
+
+namespace quorate {
+
+/// The feature level from which actors can ask, and workflows run.
+inline constexpr std::uint32_t workflows_level = 8;
+
+/// The only map of a workflow that belongs to no entity. Its keys are those of runs.
+inline constexpr std::string_view stopped_runs_map = "stopped runs";
+
+namespace limits {
+inline constexpr std::uint32_t run_steps_max = 1'000;  ///< each question and task of a step counts
+inline constexpr std::uint64_t run_bytes_max = std::uint64_t{1} << 20;
+inline constexpr std::uint32_t run_signals_max = 1'000;  ///< that wait
+inline constexpr int run_waiters_max = 100;
+inline constexpr std::size_t run_text_bytes_max = 1'024;  ///< of a reason or a status
+inline constexpr std::uint32_t listed_runs_max = 1'000;
+}  // namespace limits
+
+/// Encodes a request with a name of `workflow_messages`. Only a List has no key.
+[[nodiscard]] actor_request workflow_request(std::string_view workflow, std::string_view message,
+                                             std::optional<std::string_view> key,
+                                             const google::protobuf::MessageLite& body);
+
+/// Returns the rights that a command needs besides `write` for its key.
+[[nodiscard]] std::vector<access_need> further_workflow_needs(const actor_envelope& command);
+/// Returns the rights for a List of some ranges. Nothing for any other query.
+[[nodiscard]] std::optional<std::vector<access_need>> workflow_list_needs(const actor_envelope& query);
+
+[[nodiscard]] inline bool has_ended(const workflow_wire::Run& run) {
+  return run.status() != workflow_wire::RUNNING && run.status() != workflow_wire::STOPPED;
+}
+
+/// Returns the ID of a task, which all its attempts share.
+[[nodiscard]] std::string task_id(const effect_wire::Ticket& ticket);
+
+/// Joins the encoded pages of all shards into one of at most `limit` runs. Nothing if one is malformed.
+[[nodiscard]] std::optional<workflow_wire::Listing> merge_listings(std::span<const std::string_view> pages,
+                                                                   std::uint32_t limit);
+
+}  // namespace quorate

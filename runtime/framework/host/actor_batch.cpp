@@ -1,0 +1,472 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/framework/host/actor_batch.hpp"
+
+#include "actors/execution_scope.hpp"
+#include "actors/hash.hpp"
+#include "actors/storage_failure.hpp"
+#include "actors/wording.hpp"
+#include "runtime/framework/effects/effect_admin.hpp"
+#include "runtime/framework/effects/event_table.hpp"
+#include "runtime/framework/effects/shard_lineage.hpp"
+#include "runtime/framework/effects/singleton_leases.hpp"
+#include "runtime/framework/effects/workflow_requests.hpp"
+#include "runtime/framework/host/actor_split.hpp"
+#include "runtime/framework/replicated/actor_features.hpp"
+#include "runtime/framework/replicated/pool_interface.hpp"
+#include "runtime/shards/shard_ancestry.hpp"
+
+namespace quorate {
+
+namespace {
+
+constexpr std::size_t rejection_bytes_max = 1024;
+constexpr std::size_t noted_failures_max = 20;  // of one Tick or Deliver
+// One Tick runs at most this much of the timers and as much of the inbox, however quick their handlers are.
+constexpr std::size_t tick_letters_max = 256;
+constexpr std::size_t tick_bytes_max = std::size_t{1} << 20;  // of letters and of what their handlers write
+constexpr std::size_t tick_rows_max = 2'048;
+
+machine_answer call_handler(const message_handler& handler, const handler_call& call) {
+  // Other exceptions go to the executor, which keeps their texts out of the state: builds may word them
+  // differently.
+  try {
+    if (auto response = handler.run(call))
+      return {errc::ok, std::move(*response)};
+  } catch (const rejection& e) {
+    return {errc::precondition_failed,
+            std::string{std::string_view{e.what()}.substr(0, rejection_bytes_max)}};
+  } catch (const effect_refused& e) {
+    return {e.code, e.what()};
+  }
+  return {errc::invalid_command, "The message " + quoted(handler.name) + " for the actor " +
+                                     quoted(call.actor) + std::string{failure_texts::malformed}};
+}
+
+std::uint64_t identity_of(std::uint64_t first, std::uint64_t second, std::uint64_t third) {
+  const std::array words{first, second, third};
+  std::array<char, sizeof words> bytes{};
+  std::memcpy(bytes.data(), words.data(), sizeof words);
+  return hash_bytes(0, {bytes.data(), bytes.size()});
+}
+
+/// Returns the response to a worker that may mean another shard by this one's number.
+std::optional<machine_answer> check_consumed_shards(const effect_wire::Request::Consume& request,
+                                                    const effect_wire::Head& head, std::uint32_t shards) {
+  if (request.shards() == shards || (request.shards() == 0 && !head.has_lineage()))
+    return std::nullopt;
+  if (!request.has_shards())
+    return machine_answer{errc::precondition_failed,
+                          "The keyspace has been split into " + std::to_string(shards) +
+                              " shards, and this worker does not state their number; upgrade the worker."};
+  effect_wire::Grant grant;
+  grant.set_shards(shards);
+  grant.set_other_shards(true);
+  return machine_answer{errc::ok, grant.SerializeAsString()};
+}
+
+}  // namespace
+
+machine_answer run_handler(const message_handler& handler, const handler_call& call) {
+  execution_scope::enter_handler(call.actor, handler.name);
+  auto answer = call_handler(handler, call);
+  execution_scope::leave_handler();
+  return answer;
+}
+
+machine_answer malformed_envelope() {
+  return {errc::invalid_command, "The request for an actor is malformed, or a name or its key is too long."};
+}
+
+std::string where_to_reach(const replicated_actor& actor, const std::string& kind) {
+  const auto lead = "The " + kind + " " + quoted(actor.name) + " runs ";
+  const auto keyspace = actor.keyspace.value_or("");
+  const auto path = "/" + kind + "s/" + actor.name;
+  if (keyspace.empty())
+    return lead + "outside keyspaces" + std::string{failure_texts::misplaced} + path + ", or no --keyspace.";
+  return lead + "in the keyspace " + quoted(keyspace) + std::string{failure_texts::misplaced} +
+         "/keyspaces/" + keyspace + path + ", or --keyspace=" + keyspace + ".";
+}
+
+std::optional<machine_answer> check_placement(const replicated_actor& actor, const group_location& at,
+                                              const store_view& rows, std::uint32_t level) {
+  // Every replica's program has the enabled features, so all of them name the same keyspace.
+  if (!actor.keyspace || *actor.keyspace == at.keyspace ||
+      actor_features::version_of(rows, actor_features::placement(actor.name, *actor.keyspace)) == 0)
+    return std::nullopt;
+  // Data from before the class had a keyspace must stay reachable.
+  if (actor_features::has_rows(rows, actor.name))
+    return std::nullopt;
+  if (level >= actor_lifecycle_level && is_copy_of(read_effects_head(rows), *actor.keyspace))
+    return std::nullopt;
+  return machine_answer{errc::invalid_command, where_to_reach(actor, actor.workflow ? "workflow" : "actor")};
+}
+
+// --- handlers ------------------------------------------------------------------------------------
+
+machine_answer actor_batch::execute(const command_view& command) {
+  if (state_.level() >= actor_effects_level && command.body.starts_with(effects_request_tag))
+    return execute_request(command);
+  if (command.kind == command_kind::node && command.body.starts_with(lease_request_tag) &&
+      state_.level() >= pools_level)
+    return execute_lease_request(command.body, state_);
+  const auto envelope = parse_envelope(command.body);
+  if (!envelope || (envelope->awaits_event && state_.level() < event_waits_level))
+    return malformed_envelope();
+  const auto& type = look_up(*envelope);
+  if (type.enabled < (envelope->key ? actor_features::keyed : actor_features::unkeyed))
+    return unknown_command(*envelope, type);
+  const auto last_event = envelope->awaits_event ? read_effects_head(state_).event_last() : 0;
+  auto answer =
+      invoke(type, *envelope,
+             {command.time_ms, identity_of(index_.value, command.id.session.value, command.id.number.value),
+              true, command.who},
+             false);
+  if (envelope->awaits_event && answer.code == errc::ok)
+    answer.body = encode_stream_position(last_event, at_.shard);
+  return answer;
+}
+
+machine_answer actor_batch::unknown_command(const actor_envelope& envelope, const command_type& type) const {
+  const auto missing =
+      "The actor " + quoted(envelope.actor) + " has no command " + quoted(envelope.message_name);
+  // The text is replicated, so members of an earlier release must give the same.
+  if (state_.level() < actor_effects_level)
+    return {errc::invalid_command,
+            missing + " in this cluster. A new command works once every member's program has it."};
+  if (actor_features::version_of(state_, envelope.actor) == 0)
+    return {errc::invalid_command, "This cluster has no actor " + quoted(envelope.actor) +
+                                       ". Check the name, and that every member's program replicates it."};
+  if (type.enabled == 0 &&
+      actor_features::version_for_actors(state_, envelope.actor, envelope.message_name) != 0)
+    return {errc::invalid_command, "The message " + quoted(envelope.message_name) +
+                                       " is internal: only timers and other actors can send it."};
+  return {errc::invalid_command,
+          missing + (type.enabled == 0 ? "" : " with a key") +
+              " in this cluster. Check that every member's program lists it in replicate<...>."};
+}
+
+actor_meter* actor_batch::meter_of(const replicated_actor* actor) const {
+  return actor == nullptr ? nullptr : &meters_.of[static_cast<std::size_t>(actor - actors_.data())];
+}
+
+actor_batch::command_type actor_batch::describe(std::string_view actor, std::string_view message,
+                                                std::uint32_t enabled) const {
+  const auto* own = find_actor(actors_, actor);
+  if (own == nullptr)
+    return {enabled};
+  const auto is_elsewhere =
+      own->keyspace && *own->keyspace != at_.keyspace && state_.level() >= actor_effects_level;
+  const auto feature = actor_features::read(state_, actor);
+  return {enabled,       feature.version,          own->find(message), is_elsewhere ? own : nullptr,
+          meter_of(own), feature.has_foreign_rows, feature.is_prepared};
+}
+
+const actor_batch::command_type& actor_batch::look_up(const actor_envelope& envelope) {
+  const auto [entry, is_new] = types_.try_emplace({envelope.actor, envelope.message_name});
+  // With a slash, the name could be that of an internal message's feature.
+  if (is_new && envelope.actor.find('/') == std::string_view::npos && !envelope.message_name.starts_with('/'))
+    entry->second = describe(
+        envelope.actor, envelope.message_name,
+        actor_features::version_of(state_, actor_features::command(envelope.actor, envelope.message_name)));
+  return entry->second;
+}
+
+machine_answer actor_batch::invoke(const command_type& type, const actor_envelope& envelope,
+                                   const command_effects::cause& why, bool is_local) {
+  ENSURE(type.handler != nullptr, "the enabled command " + quoted(envelope.message_name) + " has no handler");
+  if (type.placed != nullptr && !is_local)
+    if (auto refusal = check_placement(*type.placed, at_, state_, state_.level()))
+      return std::move(*refusal);
+  command_effects effects{pending_, at_, why};
+  machine_answer answer;
+  try {
+    handler_call call{envelope.actor, envelope.key,       envelope.message, pending_,
+                      &pending_,      type.actor_version, &effects,         is_local};
+    if (type.has_foreign_rows)
+      call.is_foreign = foreign_row_test(at_.shard, at_.shards, state_);
+    answer = run_handler(*type.handler, call);
+    if (answer.code == errc::ok)
+      effects.save(answer.body);
+  } catch (...) {
+    type.meter->count_exception(why.identity);
+    throw;
+  }
+  if (auto refusal = answer.code == errc::ok ? commit(type) : status{})
+    answer = {refusal->code, std::move(refusal->message)};
+  if (answer.code == errc::ok) {
+    if (!why.is_client)
+      answer.shown = effects.take_log_line();
+  } else {
+    pending_.undo();
+    type.meter->rejections.fetch_add(1, std::memory_order_relaxed);
+  }
+  const auto took = timer_.lap();
+  type.meter->commands.add(took);
+  if (why.is_client)
+    client_time_ += took;
+  return answer;
+}
+
+status actor_batch::commit(const command_type& type) {
+  writes_.clear();
+  pending_.keep(writes_);
+  if (auto refusal = type.is_prepared ? check_prepared_writes(state_, writes_) : status{}) {
+    awaits_split_ = true;
+    return refusal;
+  }
+  work_.rows += writes_.ops().size();
+  for (const auto& op : writes_.ops()) {
+    work_.bytes += op.value.size();
+    if (op.what == store_batch::op::kind::put)
+      state_.put(op.key, op.value);
+    else if (op.what == store_batch::op::kind::erase)
+      state_.erase(op.key);
+    else
+      state_.erase_range(op.key, op.value);
+  }
+  return {};
+}
+
+// --- timers and messages -------------------------------------------------------------------------
+
+machine_answer actor_batch::execute_request(const command_view& command) {
+  const auto parsed = parse_effects_request(command.body);
+  if (!parsed || (command.kind != command_kind::node && !parsed->has_consume() && !parsed->has_repair()))
+    return malformed_envelope();
+  const auto& request = *parsed;
+  if (request.has_ack())
+    acknowledge(request);
+  else if (command.time_ms == 0)
+    return {errc::overloaded, "The command has no time."};
+  else if (request.has_consume())
+    return consume(request.consume(), command.time_ms);
+  else if (request.has_repair())
+    return {errc::ok, repair(request.repair(), command.time_ms).SerializeAsString()};
+  else
+    return run_letters(request, command.time_ms);
+  return {};
+}
+
+machine_answer actor_batch::run_letters(const effect_wire::Request& request, std::uint64_t time_ms) {
+  const auto is_paced = request.has_pace() && state_.level() >= actor_lifecycle_level;
+  pace_ = handler_pace{is_paced ? &request.pace() : nullptr};
+  work_ = {};
+  const auto receipt = request.has_deliver() ? deliver(request.deliver(), time_ms) : effect_wire::Receipt{};
+  const auto is_unfinished = request.has_deliver() ? has_done_enough() : tick(request.node(), time_ms);
+  effect_wire::TurnReport report;
+  if (is_paced) {
+    *report.mutable_pace() = pace_.next(is_unfinished ? std::exchange(client_time_, {}) : duration{});
+    report.mutable_pace()->set_unfinished(is_unfinished);
+  }
+  for (const auto& line : std::exchange(failures_, {}))
+    report.add_failures(line);
+  return {errc::ok, receipt.SerializeAsString(), report.SerializeAsString()};
+}
+
+bool actor_batch::has_done_enough() const {
+  return work_.has_used_allowance || work_.rows >= tick_rows_max || work_.bytes >= tick_bytes_max;
+}
+
+bool actor_batch::tick(std::uint32_t node, std::uint64_t time_ms) {
+  const auto before = read_effects_head(state_);
+  if (before.paused() || before.awaits_split())
+    return false;
+  auto is_unfinished = false;
+  for (const auto of_timers : {true, false}) {
+    work_ = {};
+    std::size_t count = 0;
+    for (; count < tick_letters_max && !has_done_enough(); ++count) {
+      effect_tables tables{state_};
+      tables.advance_time(time_ms);
+      // A timer that sets itself without a delay runs once per Tick.
+      const auto letter = of_timers ? tables.take_due_timer(before.timer_next()) : tables.take_local_letter();
+      if (!letter)
+        break;
+      tables.head().set_ticks(tables.head().ticks() + 1);
+      tables.head().set_ticker(node);
+      tables.save();
+      work_.bytes += letter->body().size();
+      // The shard that has its key has inherited it too.
+      if (is_foreign_letter(tables.head(),
+                            of_timers ? effect_wire::Selection::TIMERS : effect_wire::Selection::INBOX,
+                            letter->number(), letter->to()))
+        continue;
+      if (auto* meter = meter_of(find_actor(actors_, letter->to().actor())); meter != nullptr && of_timers)
+        meter->timer_lateness.add(std::chrono::milliseconds{tables.head().now_ms() - letter->time_ms()});
+      if (!run_letter(*letter, time_ms)) {
+        tables.put_back(*letter, of_timers);
+        tables.head().set_awaits_split(true);
+        tables.save();
+        return false;
+      }
+    }
+    is_unfinished = is_unfinished || count == tick_letters_max || has_done_enough();
+  }
+  return is_unfinished;
+}
+
+effect_wire::Receipt actor_batch::deliver(const effect_wire::Request::Deliver& request,
+                                          std::uint64_t time_ms) {
+  effect_wire::Receipt receipt;
+  receipt.set_shards(at_.shards);
+  if (request.shards() != at_.shards || request.letters().empty())
+    return receipt;
+  if (const auto head = read_effects_head(state_); head.paused() || has_inherited_inbox(head))
+    return receipt;
+  receipt.set_source(request.letters().rbegin()->source());
+  for (const auto& letter : request.letters()) {
+    if (work_.has_used_allowance)
+      break;
+    auto mark = effect_rows::key(effect_rows::mark, letter.source());
+    if (letter.number() >= effect_rows::number_in(state_.get(mark).value_or(""))) {
+      // During an upgrade, the source may have enabled the command earlier than this group.
+      const auto needed =
+          letter.to().has_key() && !letter.returned() ? actor_features::keyed : actor_features::unkeyed;
+      if (has_done_enough() || !at_.holds(letter.to()) ||
+          (letter.has_ask() && state_.level() < workflows_level) ||
+          actor_features::version_for_actors(state_, letter.to().actor(), letter.type()) < needed)
+        break;
+      if (!run_letter(letter, time_ms))
+        break;
+      state_.put(std::move(mark), ordered_key(letter.number() + 1));
+    } else {
+      work_.has_used_allowance = !pace_.add(letter, std::nullopt);
+    }
+    receipt.set_last(letter.number());
+  }
+  return receipt;
+}
+
+machine_answer actor_batch::consume(const effect_wire::Request::Consume& request, std::uint64_t time_ms) {
+  if (!actor_features::is_actor(request.actor()) || actor_features::version_of(state_, request.actor()) == 0)
+    return {errc::precondition_failed, "This cluster has no actor " +
+                                           quoted(request.actor().substr(0, limits::actor_name_bytes_max)) +
+                                           "."};
+  if (request.name().empty() || request.name().size() > consumer_name_bytes_max)
+    return {errc::precondition_failed, "A consumer's name must have 1 to 255 bytes."};
+  effect_tables tables{state_};
+  if (state_.level() >= shard_split_level)
+    if (auto refusal = check_consumed_shards(request, tables.head(), at_.shards))
+      return std::move(*refusal);
+  tables.advance_time(time_ms);
+  event_table events{state_, tables.head()};
+  auto result = events.consume(request);
+  if (const auto* failed = std::get_if<failure>(&result))
+    return {failed->code, failed->message};
+  for (const auto& letter : events.set_aside()) {
+    if (!letter.has_ask()) {
+      tables.add_dead_letter(letter);
+      continue;
+    }
+    // A task counts as one failed attempt of its step instead.
+    effect_wire::Letter failed;
+    *failed.mutable_to() = letter.to();
+    failed.mutable_to()->set_keyspace(at_.keyspace);
+    failed.set_returned(true);
+    set_answer(failed, letter.ask().ticket(), effect_wire::Outcome::FAILED, letter.reason());
+    post_letter(tables, at_, std::move(failed), index_.value);
+  }
+  tables.save();
+  auto& grant = std::get<effect_wire::Grant>(result);
+  grant.set_shards(at_.shards);
+  return {errc::ok, grant.SerializeAsString()};
+}
+
+effect_wire::Repaired actor_batch::repair(const effect_wire::Repair& request, std::uint64_t time_ms) {
+  effect_tables tables{state_};
+  if (request.action() == effect_wire::Repair::RETRY)
+    ensure_letter_source(tables, at_, index_.value);
+  auto result = repair_effects(state_, tables, request, time_ms);
+  if (result.count() > 0)
+    tables.save();
+  return result;
+}
+
+void actor_batch::acknowledge(const effect_wire::Request& request) {
+  effect_tables tables{state_};
+  const auto& numbers = request.ack().numbers();
+  if (!tables.acknowledge({numbers.data(), static_cast<std::size_t>(numbers.size())}))
+    return;
+  tables.head().set_acks(tables.head().acks() + 1);
+  tables.head().set_courier(request.node());
+  tables.save();
+}
+
+machine_answer actor_batch::try_letter(const effect_wire::Letter& letter, const command_effects::cause& why) {
+  const auto& to = letter.to();
+  const actor_envelope envelope{to.actor(), letter.type(),
+                                to.has_key() ? std::optional<std::string_view>{to.key()} : std::nullopt,
+                                letter.body()};
+  try {
+    auto answer = invoke(describe(to.actor(), letter.type(), actor_features::keyed), envelope, why,
+                         letter.has_timer() || letter.returned());
+    if (answer.code == errc::invalid_command)
+      note_failure(letter, answer.body);
+    return answer;
+  } catch (const std::bad_alloc&) {
+    throw;
+  } catch (const invariant_broken&) {
+    throw;
+  } catch (const storage_failure&) {
+    throw;
+  } catch (const std::exception& e) {
+    note_failure(letter, e.what());
+  } catch (...) {
+    note_failure(letter, "its handler threw an object that is not a std::exception");
+  }
+  execution_scope::leave_handler();
+  pending_.undo();
+  // Builds may word an exception differently, so its text must not enter the state.
+  return {errc::invalid_command, std::string{failure_texts::thrown}};
+}
+
+void actor_batch::note_failure(const effect_wire::Letter& letter, std::string_view why) {
+  if (failures_.size() < noted_failures_max)
+    failures_.insert((letter.has_timer() ? "a timer with the message " : "the message ") +
+                     quoted(letter.type()) + " for the actor " + quoted(letter.to().actor()) +
+                     " failed, and " +
+                     (letter.has_sender() ? "returns to its sender: " : "is now a dead letter: ") +
+                     printable(why.substr(0, rejection_bytes_max / 2)));
+}
+
+bool actor_batch::run_letter(const effect_wire::Letter& letter, std::uint64_t time_ms) {
+  const auto identity = identity_of(index_.value, letter.source(), letter.number());
+  lap_timer handler_time{meters_.clock};
+  awaits_split_ = false;
+  auto answer = try_letter(letter, {time_ms, identity, false, {}, &letter});
+  work_.has_used_allowance = !pace_.add(letter, handler_time.lap());
+  if (awaits_split_) {
+    failures_.insert(
+        "the message " + quoted(letter.type()) + " for the actor " + quoted(letter.to().actor()) +
+        " and those behind it wait for the end of the split, because its handler writes a map or "
+        "value that no rule can divide");
+    return false;
+  }
+  if (answer.code == errc::ok) {
+    if (!answer.shown.empty() && failures_.size() < noted_failures_max)
+      failures_.insert(printable(answer.shown.substr(0, rejection_bytes_max)));
+    return true;
+  }
+  effect_tables tables{state_};
+  tables.advance_time(time_ms);
+  if (letter.has_sender()) {
+    auto back = letter_back(letter, at_, state_.level());
+    if (letter.ask().has_ticket()) {
+      const auto is_rejected = answer.code == errc::precondition_failed;
+      set_answer(back, letter.ask().ticket(),
+                 is_rejected ? effect_wire::Outcome::REJECTED : effect_wire::Outcome::FAILED, answer.body);
+    } else {
+      back.set_type(undelivered_name(letter.type()));
+      back.set_body(encode_returned({answer.body, letter.body()}));
+    }
+    post_letter(tables, at_, std::move(back), identity);
+  } else {
+    auto failed = letter;
+    failed.set_reason(std::move(answer.body));
+    tables.add_dead_letter(failed);
+  }
+  tables.save();
+  return true;
+}
+
+}  // namespace quorate

@@ -1,0 +1,313 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/framework/host/actor_host.hpp"
+
+#include "actors/bytes.hpp"
+#include "actors/wording.hpp"
+#include "runtime/framework/effects/effect_admin.hpp"
+#include "runtime/framework/effects/event_table.hpp"
+#include "runtime/framework/effects/singleton_leases.hpp"
+#include "runtime/framework/effects/workflow_requests.hpp"
+#include "runtime/framework/host/actor_batch.hpp"
+#include "runtime/framework/host/actor_split.hpp"
+#include "runtime/framework/replicated/actor_features.hpp"
+
+namespace quorate {
+
+namespace {
+
+std::string describe_feature(std::string_view feature, std::uint32_t version, bool has_older) {
+  const auto slash = feature.find_first_of("/@");
+  const auto actor = "the actor " + quoted(feature.substr(0, slash));
+  if (slash != std::string_view::npos && feature[slash] == '@')
+    return (feature.find(':') == std::string_view::npos ? "the keyspace " : "the rule ") +
+           quoted(feature.substr(slash + 1)) + " for " + actor;
+  if (feature.find("//") != std::string_view::npos)
+    return "the internal message " + quoted(feature.substr(slash + 2)) + " of " + actor;
+  if (slash == std::string_view::npos)
+    return has_older ? "version " + std::to_string(version) + " of " + actor : actor;
+  return (has_older ? "a key for the command " : "the command ") + quoted(feature.substr(slash + 1)) +
+         " of " + actor;
+}
+
+machine_answer unknown_actor(std::string_view name) {
+  return {errc::invalid_command,
+          "This node's program has no actor " + quoted(name.substr(0, limits::actor_name_bytes_max)) + "."};
+}
+
+std::vector<access_need> actor_needs(access_verb verb, std::string_view request) {
+  const auto envelope = parse_envelope(request);
+  if (!envelope)
+    return {};
+  auto key = qualified_key(*envelope);
+  if (envelope->key)
+    return {access_need::key(verb, key)};
+  // '0' follows '/', so this is the range of all the actor's keys.
+  return {{verb, 0, std::move(key), std::string{envelope->actor} + '0'}};
+}
+
+}  // namespace
+
+bool actor_host::is_enabled(const store_view& rows, std::string_view actor, std::string_view message) {
+  return actor_features::version_of(rows, actor_features::command(actor, message)) != 0;
+}
+
+std::optional<std::uint32_t> actor_host::enabled_version(const store_view& rows, std::string_view actor) {
+  const auto version = actor_features::version_of(rows, actor);
+  return version == 0 ? std::nullopt : std::optional{version};
+}
+
+void actor_host::apply(log_index index, std::span<const command_view> commands, machine_state& state,
+                       std::vector<machine_answer>& answers) {
+  // Members of release 4716c50 give this answer, and it becomes part of the state.
+  if (state.level() < program_features_level) {
+    answers.insert(answers.end(), commands.size(), {errc::invalid_command, "This cluster has no service 2."});
+    return;
+  }
+  const group_location at{keyspace_, shard_, shards_};
+  actor_batch batch{*actors_, *meters_, at, index, state, client_time_};
+  for (const auto& c : commands)
+    answers.push_back(batch.execute(c));
+}
+
+machine_answer actor_host::last_event(std::string_view of_actor, const store_view& view) const {
+  if (!of_actor.empty()) {
+    const auto* actor = find_actor(*actors_, of_actor);
+    if (actor == nullptr)
+      return unknown_actor(of_actor);
+    if (actor->keyspace.value_or(keyspace_) != keyspace_ && !actor_features::has_rows(view, actor->name) &&
+        !is_copy_of(read_effects_head(view), *actor->keyspace))
+      return {errc::invalid_command, where_to_reach(*actor)};
+  }
+  effect_wire::Head head;
+  head.set_event_last(read_effects_head(view).event_last());
+  return {errc::ok, head.SerializeAsString()};
+}
+
+machine_answer actor_host::query(std::string_view request, const store_view& view) const {
+  if (request == effects_head_query)
+    return {errc::ok, read_effects_head(view).SerializeAsString()};
+  if (request.starts_with(last_event_query))
+    return last_event(request.substr(0, request.find('/')).substr(last_event_query.size()), view);
+  if (request == lease_request_tag)
+    return {errc::ok, read_leases(view).SerializeAsString()};
+  if (request == dead_letters_query)
+    return {errc::ok, read_dead_letters(view).SerializeAsString()};
+  if (effect_wire::Inspection wanted;
+      request.starts_with(inspection_query) &&
+      wanted.ParseFromString(std::string{request.substr(inspection_query.size())}))
+    return {errc::ok, list_effects(view, wanted).SerializeAsString()};
+  const auto envelope = parse_envelope(request);
+  if (!envelope)
+    return malformed_envelope();
+  const auto* actor = find_actor(*actors_, envelope->actor);
+  if (actor == nullptr)
+    return unknown_actor(envelope->actor);
+  const auto* handler = actor->find(envelope->message_name);
+  if (handler == nullptr || !handler->is_query || handler->is_internal)
+    return {errc::invalid_command, "The actor " + quoted(envelope->actor) + " has no query " +
+                                       quoted(envelope->message_name) + " in this node's program."};
+  meters_->of[static_cast<std::size_t>(actor - actors_->data())].queries.fetch_add(1,
+                                                                                   std::memory_order_relaxed);
+  if (actor->keyspace)
+    if (auto refusal = check_placement(*actor, {keyspace_, shard_, shards_}, view, actor_lifecycle_level))
+      return std::move(*refusal);
+  query_effects effects{view};
+  const auto feature = actor_features::read(view, actor->name);
+  const auto version = feature.version != 0 ? feature.version : actor->version;
+  handler_call call{envelope->actor, envelope->key, envelope->message, view, nullptr, version, &effects,
+                    false,           shard_};
+  if (feature.has_foreign_rows)
+    call.is_foreign = foreign_row_test(shard_, shards_, view);
+  return run_handler(*handler, call);
+}
+
+std::vector<access_need> actor_host::needs_in_state(const command_view& command, const store_view&) const {
+  if (const auto envelope = parse_envelope(command.body))
+    return further_workflow_needs(*envelope);
+  const auto request = parse_effects_request(command.body);
+  if (request && request->has_repair())
+    return {{access_verb::admin}};
+  if (!request || !request->has_consume())
+    return {};
+  // A consumer that stops holds up the actor's commands, so reading alone is not enough.
+  const auto& actor = request->consume().actor();
+  return {{access_verb::read, 0, actor + '/', actor + '0'},
+          {access_verb::write, 0, actor + '/', actor + '0'}};
+}
+
+std::optional<std::vector<access_need>> actor_host::revised_needs_in_state(const command_view& command,
+                                                                           const store_view&,
+                                                                           std::uint32_t level) const {
+  const auto first_level =
+      command.body.starts_with(effects_request_tag) ? actor_effects_level : workflows_level;
+  return level < first_level ? std::optional{std::vector<access_need>{}} : std::nullopt;
+}
+
+std::vector<event_rows> actor_host::events() const {
+  if (actors_->empty())
+    return {};
+  return {{0, std::string{effect_rows::event}, &expand_split_event, std::string{effect_rows::pruning}}};
+}
+
+partial_access::event_redactor actor_host::redactor_of(service_id) const {
+  return &redact_actor_event;
+}
+
+void actor_host::skip_past(machine_state& state, std::uint64_t floor) const {
+  // A backup may have been taken during a split, which does not continue here.
+  unprepare_actor_rows(state);
+  effect_tables tables{state};
+  auto& head = tables.head();
+  if (head.now_ms() == 0)
+    return;
+  if (head.source() != 0)
+    head.set_source(group_location{keyspace_, shard_, shards_}.mixed_with(head.source(), floor));
+  // The original may still be running, and a copy must not act on other keyspaces unless it is told to.
+  if (head.keyspace() != keyspace_ && head.timers() + head.letters() > 0)
+    head.set_paused(true);
+  head.set_keyspace(keyspace_);
+  event_table{state, head}.forget_holders();
+  tables.save();
+}
+
+void actor_host::set_shard(std::string_view keyspace, std::uint32_t shard) {
+  keyspace_ = keyspace;
+  shard_ = shard;
+}
+
+status actor_host::check_split(const store_view& state) const {
+  if (auto missing = check_enabled(state))
+    return failure{errc::precondition_failed, std::move(missing->message)};
+  return check_actor_rows(*actors_, state);
+}
+
+status actor_host::check_clients_for_split(const store_view& state) const {
+  return check_workers_for_split(state);
+}
+
+status actor_host::prepare_split(machine_state& state) const {
+  return prepare_actor_rows(state);
+}
+
+void actor_host::cancel_split(machine_state& state) const {
+  unprepare_actor_rows(state);
+}
+
+void actor_host::inherit(machine_state& state, std::uint32_t earlier_shards) const {
+  inherit_actor_rows(*actors_, {keyspace_, shard_, shards_}, state, earlier_shards);
+}
+
+bool actor_host::needs_pruning(const store_view& state) const {
+  return has_unpruned_actor_rows(state);
+}
+
+void actor_host::prune(machine_state& state) const {
+  prune_actor_rows({keyspace_, shard_, shards_}, state);
+}
+
+const message_handler* actor_host::find_handler(const actor_envelope& envelope) const {
+  const auto* actor = find_actor(*actors_, envelope.actor);
+  return actor == nullptr ? nullptr : actor->find(envelope.message_name);
+}
+
+std::optional<std::string> actor_host::user_query_type(std::string_view request) const {
+  const auto envelope = parse_envelope(request);
+  if (!envelope || find_handler(*envelope) == nullptr)
+    return std::nullopt;
+  return actor_features::command(envelope->actor, envelope->message_name);
+}
+
+bool actor_host::frees_space(const command_view& command) const {
+  if (const auto request = parse_effects_request(command.body))
+    return request->has_consume() ||
+           (request->has_repair() && request->repair().action() != effect_wire::Repair::RETRY);
+  const auto envelope = parse_envelope(command.body);
+  const auto* handler = envelope ? find_handler(*envelope) : nullptr;
+  try {
+    return handler != nullptr && handler->frees_space && handler->frees_space(envelope->message);
+  } catch (const std::exception&) {
+    return false;
+  }
+}
+
+std::vector<access_need> actor_host::needs(const command_view& command) const {
+  auto all = actor_needs(access_verb::write, command.body);
+  if (awaits_event(command.body) && !all.empty())
+    all.push_back(actor_needs(access_verb::read, command.body).front());
+  return all;
+}
+
+std::optional<std::vector<access_need>> actor_host::revised_needs(const command_view& command,
+                                                                  std::uint32_t level) const {
+  // Earlier releases cannot parse such a command.
+  return level < event_waits_level && awaits_event(command.body) ? std::optional{std::vector<access_need>{}}
+                                                                 : std::nullopt;
+}
+
+std::vector<access_need> actor_host::needs_to_ask(std::string_view request) const {
+  if (request.starts_with(effects_request_tag) && !request.starts_with(last_event_query))
+    return {{access_verb::admin}};
+  if (request.starts_with(last_event_query) && request.find('/') != std::string_view::npos)
+    return {access_need::key(access_verb::read, request.substr(last_event_query.size()))};
+  if (request == lease_request_tag)
+    return {{access_verb::observe}};
+  return actor_needs(access_verb::read, request);
+}
+
+std::optional<std::vector<access_need>> actor_host::alternative_needs_to_ask(std::string_view request,
+                                                                             const principal_view&,
+                                                                             const store_view&) const {
+  // Not in `needs_to_ask`, where a range of one key would confine the list to that key's shard.
+  const auto envelope = parse_envelope(request);
+  return envelope ? workflow_list_needs(*envelope) : std::nullopt;
+}
+
+feature_set actor_host::features() const {
+  feature_set own;
+  for (const auto& actor : *actors_) {
+    own.emplace(actor.name, actor.version);
+    if (actor.keyspace)
+      own.emplace(actor_features::placement(actor.name, *actor.keyspace), 1);
+    for (const auto& rule : actor.splits)
+      if (auto feature = actor_features::split_rule(actor.name, rule))
+        own.emplace(std::move(*feature), 1);
+    for (const auto& handler : actor.handlers)
+      if (!handler.is_query || handler.is_asked)
+        own.emplace(handler.is_internal || handler.is_query
+                        ? actor_features::internal(actor.name, handler.name)
+                        : actor_features::command(actor.name, handler.name),
+                    handler.key_of ? actor_features::keyed : actor_features::unkeyed);
+  }
+  return own;
+}
+
+void actor_host::enable(const feature_set& common, machine_state& state) const {
+  for (const auto& [feature, version] : common)
+    if (const auto before = actor_features::read(state, feature); version > before.version) {
+      // A command has become internal, or the reverse. Earlier releases stop instead, so this needs no feature level.
+      const auto other = actor_features::other_form(feature);
+      const auto replaced = actor_features::version_of(state, other);
+      if (replaced != 0)
+        state.erase(std::string{actor_features::rows} + other);
+      const auto is_prepared = actor_features::is_actor(feature) && are_actor_rows_prepared(state);
+      actor_features::write(state, feature,
+                            {std::max(version, replaced), before.has_foreign_rows, is_prepared});
+    }
+}
+
+status actor_host::check_enabled(const store_view& state) const {
+  const auto own = features();
+  status missing;
+  state.scan(actor_features::rows, actor_features::rows_end, [&](std::string_view key, std::string_view row) {
+    const auto feature = key.substr(actor_features::rows.size());
+    const auto version = byte_reader{row}.little<std::uint32_t>();
+    if (const auto known = actor_features::version_in(own, feature); known < version)
+      missing = failure{errc::bad_config,
+                        "the cluster uses " + describe_feature(feature, version, known != 0) +
+                            ", which this program lacks; run this node with the cluster's current program"};
+    return !missing;
+  });
+  return missing;
+}
+
+}  // namespace quorate

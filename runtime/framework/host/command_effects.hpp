@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The time, timers, messages and events of one invocation of a command's handler.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "runtime/framework/effects/effect_tables.hpp"
+#include "runtime/framework/replicated/handler_effects.hpp"
+#include "runtime/state/machine_view.hpp"
+
+namespace quorate {
+
+/// The group that a machine runs in.
+struct group_location {
+  std::string keyspace = {};  ///< empty: group 0
+  std::uint32_t shard = 0;
+  std::uint32_t shards = 1;
+
+  [[nodiscard]] bool holds(const effect_wire::Address& address) const;
+  /// Returns a number that differs between groups, and is not 0.
+  [[nodiscard]] std::uint64_t mixed_with(std::uint64_t first, std::uint64_t second) const;
+};
+
+/// Rejects a message with another code than a `rejection` has.
+class effect_refused : public std::runtime_error {
+public:
+  effect_refused(errc why, const std::string& text) : std::runtime_error(text), code(why) {}
+  errc code;
+};
+
+/// Gives the group its first source, which `seed` makes differ from that of a predecessor.
+void ensure_letter_source(effect_tables& tables, const group_location& from, std::uint64_t seed);
+/// Appends a letter to the inbox or the outbox. `seed` is for `ensure_letter_source`.
+void post_letter(effect_tables& tables, const group_location& from, effect_wire::Letter letter,
+                 std::uint64_t seed);
+
+/// Returns a letter from the target of `question` to its sender. The caller sets its type and body.
+[[nodiscard]] effect_wire::Letter letter_back(const effect_wire::Letter& question, const group_location& at,
+                                              std::uint32_t level);
+/// Makes `letter` the Answer to the question with this ticket.
+void set_answer(effect_wire::Letter& letter, const effect_wire::Ticket& ticket,
+                effect_wire::Outcome::Kind kind, std::string_view body);
+
+/// Touches the state only when the handler uses an effect, so other handlers write what they did before level 6.
+class command_effects final : public handler_effects {
+public:
+  struct cause {
+    std::uint64_t time_ms = 0;
+    std::uint64_t identity = 0;  ///< unique in the group, and independent of the position in the batch
+    bool is_client = false;
+    principal_view who = {};                      ///< of a client's command
+    const effect_wire::Letter* letter = nullptr;  ///< of a timer or a message
+  };
+
+  /// `rows` is the invocation's undo layer.
+  command_effects(batch_state& rows, const group_location& at, const cause& why)
+      : rows_(rows), at_(at), cause_(why) {}
+
+  /// Call it with the handler's response. If the handler was asked, that goes back to the asker.
+  void save(std::string_view response);
+
+  void require_level() override;
+  [[nodiscard]] std::int64_t now_ms() override;
+  [[nodiscard]] prng& random() override;
+  void schedule(const handler_call& by, std::string_view name, std::int64_t due_ms,
+                outgoing_message message) override;
+  bool cancel(const handler_call& by, std::string_view name) override;
+  void cancel_all(const handler_call& by) override;
+  void send(const handler_call& by, outgoing_message message) override;
+  void publish(const handler_call& by, outgoing_message event) override;
+  void fence(const handler_call& by, std::string_view singleton, std::uint64_t token) override;
+  void ask(const handler_call& by, const outgoing_message& question) override;
+  [[nodiscard]] caller_info caller() override;
+
+  // For workflows:
+
+  /// Throws unless the group has `workflows_level`.
+  void require_workflows() const;
+  [[nodiscard]] bool is_for_client() const { return cause_.is_client; }
+  [[nodiscard]] bool is_paused() { return tables().head().paused(); }
+  /// The outcome returns as an Answer.
+  void ask(const handler_call& by, outgoing_message question, effect_wire::Ask how);
+  void publish(const handler_call& by, outgoing_message event, std::optional<effect_wire::Task> task);
+  /// If the message asks for the end of a run, returns the letter for `post` that answers it, and `save` does not.
+  [[nodiscard]] std::optional<effect_wire::Letter> defer_answer();
+  void post(effect_wire::Letter answer);
+  /// Accepts effects while the outbox or the events are full. It is for a command that they must not block.
+  void allow_overflow() { may_overflow_ = true; }
+  /// Lets the limits of one handler's effects count from here on.
+  void reset_limits() { count_ = bytes_ = 0; }
+  /// Drops all that the handler has written so far, with its effects.
+  void undo();
+  /// A line for the nodes' logs, which may differ between builds. It is dropped for a client's command.
+  void log(std::string line) { log_line_ = std::move(line); }
+  [[nodiscard]] std::string take_log_line() { return std::move(log_line_); }
+
+private:
+  [[nodiscard]] effect_wire::Letter address(const handler_call& by, outgoing_message message);
+  [[nodiscard]] effect_tables& tables();
+  [[nodiscard]] effect_wire::Address address_of(const handler_call& call) const;
+  [[nodiscard]] std::string keyspace_for(const outgoing_message& message, std::string_view sender);
+  /// Adds an effect of this size to the handler's, and checks their limits.
+  void count_effect(std::size_t bytes);
+  /// Checks the message and counts it.
+  [[nodiscard]] effect_wire::Letter make_letter(effect_wire::Address to, outgoing_message message);
+
+  batch_state& rows_;
+  const group_location& at_;
+  cause cause_;
+  std::optional<effect_tables> tables_;
+  std::optional<prng> random_;
+  std::size_t count_ = 0;
+  std::size_t bytes_ = 0;
+  bool is_deferred_ = false;
+  bool may_overflow_ = !cause_.is_client;
+  std::string log_line_;
+};
+
+/// The effects of a query: only the time and the caller.
+class query_effects final : public handler_effects {
+public:
+  explicit query_effects(const store_view& rows) : rows_(rows) {}
+
+  void require_level() override {}
+  [[nodiscard]] std::int64_t now_ms() override;
+  [[nodiscard]] prng& random() override { refuse(); }
+  void schedule(const handler_call&, std::string_view, std::int64_t, outgoing_message) override { refuse(); }
+  bool cancel(const handler_call&, std::string_view) override { refuse(); }
+  void cancel_all(const handler_call&) override { refuse(); }
+  void send(const handler_call&, outgoing_message) override { refuse(); }
+  void publish(const handler_call&, outgoing_message) override { refuse(); }
+  [[nodiscard]] caller_info caller() override;
+
+private:
+  [[noreturn]] static void refuse() { throw std::logic_error{"a query cannot have effects"}; }
+
+  const store_view& rows_;
+};
+
+}  // namespace quorate

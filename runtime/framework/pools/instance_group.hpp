@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Decides what a pool's instances on one node do during one term.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "runtime/framework/pools/pool_setup.hpp"
+
+#include <deque>
+#include <map>
+#include <set>
+#include <vector>
+
+namespace quorate {
+
+/// Queues calls, spreads them over the instances, and replaces instances that fail. It knows no actor and no clock; all times
+/// are those of pool_setup::lease_clock.
+/// Invariants: each call gets one result, and is delivered at most once, in the order of `add`. A call that is refused was
+/// not delivered. Once the lease has run out, no call is delivered and no response is returned.
+class instance_group {
+public:
+  /// Identifies one start of an instance.
+  struct instance_id {
+    std::uint32_t index = 0;
+    std::uint64_t serial =
+        0;  ///< counts the group's starts from 0; a singleton's token is the term plus this
+    friend auto operator<=>(const instance_id&, const instance_id&) = default;
+  };
+  struct delivery {
+    instance_id instance;
+    std::uint64_t call = 0;
+  };
+  struct ending {
+    instance_id instance;
+    bool is_forced = false;  ///< it is no longer valid, and is to be killed; otherwise it is asked to exit
+  };
+  /// Endings come first, so that an instance is invalid before its successor starts.
+  struct effects {
+    std::vector<ending> endings;
+    std::vector<instance_id> starts;
+    std::vector<delivery> deliveries;
+    std::vector<channel_result> results;  ///< their numbers are the calls' IDs
+  };
+
+  /// `pool` outlives the group.
+  instance_group(const known_pool& pool, time_point valid_until, time_point now);
+
+  /// \pre IDs ascend
+  void add(std::uint64_t call, time_point deadline);
+  void started(instance_id instance, time_point now);
+  /// Ignores a call that has its result already.
+  void finished(std::uint64_t call, errc code, payload body, time_point now);
+  /// Called once for each start.
+  void exited(instance_id instance, const std::string& why, time_point now);
+  void set_valid_until(time_point valid_until) { valid_until_ = valid_until; }
+  /// Refuses queued and later calls, lets open ones finish within the pool's `drain`, and then ends the instances.
+  void stop(time_point now);
+
+  [[nodiscard]] effects take(time_point now);
+  /// When `take` has to be called again.
+  [[nodiscard]] time_point due() const;
+  [[nodiscard]] const instance_counts& counts() const { return counts_; }
+
+  void verify() const;
+
+private:
+  enum class phase : std::uint8_t { absent, starting, running, exiting };
+  struct slot {
+    phase state = phase::absent;
+    std::uint64_t serial = 0;
+    std::uint32_t open = 0;
+    std::uint32_t failures_in_a_row = 0;
+    bool is_offered = false;  ///< it is in `offered_`
+    /// When it starts, has taken too long to start, or has run long enough to count as sound.
+    time_point alarm = time_point::max();
+  };
+  struct queued_call {
+    std::uint64_t id = 0;
+    time_point deadline{};
+  };
+  struct open_call {
+    std::uint32_t index = 0;
+    time_point since{};
+  };
+
+  [[nodiscard]] bool is_singleton() const { return pool_.is_singleton == true; }
+  [[nodiscard]] slot* current(instance_id instance);
+  void set_alarm(std::uint32_t index, time_point at);
+  void set_phase(std::uint32_t index, phase next);
+  void offer(std::uint32_t index);
+  void ring(std::uint32_t index, time_point now);
+  /// Fails the instance's open calls, and empties its slot.
+  void vacate(std::uint32_t index, const std::string& why);
+  void kill(std::uint32_t index, const std::string& why);
+  void count_failure(std::uint32_t index, const std::string& why, time_point now);
+  void ask_to_exit(std::uint32_t index);
+  /// Kills all instances if the lease or the drain is over.
+  void check_end(time_point now);
+  void refuse_queued();
+  void expire_queued(time_point now);
+  void deliver(time_point now);
+
+  const known_pool& pool_;
+  time_point valid_until_;
+  time_point drained_by_ = time_point::max();
+  std::vector<slot> slots_;
+  std::deque<std::uint32_t> offered_;  ///< slots that may have room for a call
+  std::set<std::pair<time_point, std::uint32_t>> alarms_;
+  std::set<instance_id> killed_;  ///< and not exited yet
+  std::uint32_t present_ = 0;     ///< slots that have an instance
+  std::uint64_t starts_ = 0;
+  std::deque<queued_call> queue_;
+  time_point expire_at_ = time_point::max();  ///< no later than any queued call's deadline
+  std::map<std::uint64_t, open_call> open_;   ///< the oldest first
+  instance_counts counts_;
+  effects effects_;
+};
+
+}  // namespace quorate

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// How a node and its instances reach their supervisor, from any thread.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "runtime/framework/handles/actor_inbox.hpp"
+#include "runtime/framework/pools/instance_group.hpp"
+
+#include <caf/monitorable_actor.hpp>
+
+#include <variant>
+
+namespace quorate {
+
+/// Names an instance_group.
+struct term_key {
+  std::size_t pool = 0;
+  std::uint64_t term = 0;
+  friend auto operator<=>(const term_key&, const term_key&) = default;
+};
+
+struct instance_started {
+  term_key term;
+  instance_group::instance_id instance;
+};
+struct instance_exited {
+  term_key term;
+  instance_group::instance_id instance;
+  caf::error reason;
+};
+struct instance_responded {
+  std::uint64_t call = 0;
+  caf::message response;
+};
+/// An instance has started a worker, or that has ended. See worker_tracker.
+struct worker_changed {
+  std::size_t pool = 0;
+  caf::actor_id id = 0;
+  caf::actor reader;  ///< null once it has exited
+};
+/// For tests: ends a singleton's term as if its instance had exited, and passes that instance on. It is null if there is none.
+struct abandon_instance {
+  std::size_t pool = 0;
+  std::function<void(caf::actor)> done;
+};
+/// Wakes the supervisor after supervisor_setup::is_closed was set.
+struct close_supervisor {};
+
+using supervisor_event = std::variant<instance_orders, instance_started, instance_exited, instance_responded,
+                                      worker_changed, abandon_instance, close_supervisor>;
+
+/// One queue keeps an instance's responses ahead of its exit.
+struct supervisor_inbox {
+  caf::actor supervisor;
+  std::shared_ptr<actor_inbox<supervisor_event>> events;
+
+  void push(supervisor_event event) const { events->push(supervisor, std::move(event)); }
+};
+
+/// The sender of one user's calls, as instances see it. A call's ID is its request ID. It has no mailbox and no table of
+/// open requests, which CAF would search linearly.
+class call_sender final : public caf::monitorable_actor {
+public:
+  call_sender(caf::actor_config& config, supervisor_inbox inbox, std::string user)
+      : caf::monitorable_actor(config), inbox_(std::move(inbox)), user_(std::move(user)) {}
+
+  using caf::monitorable_actor::enqueue;
+  bool enqueue(caf::mailbox_element_ptr element, caf::execution_unit* context) override;
+  /// Required by `caf::make_actor`.
+  void setup_metrics() {}
+
+  [[nodiscard]] const std::string& user() const { return user_; }
+
+private:
+  supervisor_inbox inbox_;
+  std::string user_;
+};
+
+}  // namespace quorate

@@ -1,0 +1,223 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/framework/pools/lease_keeper.hpp"
+
+#include "actors/ensure.hpp"
+#include "runtime/shards/pool_views.hpp"
+
+#include <algorithm>
+
+namespace quorate {
+
+namespace {
+
+constexpr int renewals_per_lease = 10;
+constexpr duration lease_read_timeout = std::chrono::seconds{1};
+constexpr duration lease_release_timeout = std::chrono::seconds{1};
+/// After a release, so that another node takes over.
+constexpr duration pause_after_release = std::chrono::seconds{1};
+/// The pause doubles up to this, while the node keeps releasing a lease sooner than that after it has acquired it.
+constexpr duration release_pause_max = std::chrono::seconds{10};
+
+/// The rest is the margin for the clocks' rates.
+duration valid_part_of(duration lease) {
+  return lease * 4 / 5;
+}
+
+const lease_wire::Lease* find_lease(const google::protobuf::RepeatedPtrField<lease_wire::Lease>& rows,
+                                    const std::string& name) {
+  const auto found = std::ranges::find(rows, name, &lease_wire::Lease::name);
+  return found == rows.end() ? nullptr : &*found;
+}
+
+}  // namespace
+
+lease_keeper::lease_keeper(const pool_role_setup& setup) : setup_(setup) {
+  const auto& pools = setup.shared->pools;
+  for (std::size_t i = 0; i < pools.size(); ++i)
+    if (pools[i].is_hosted && pools[i].is_singleton == true)
+      singletons_.emplace(i, singleton{&pools[i]});
+}
+
+void lease_keeper::seek(bool is_seeking, std::uint64_t token_floor) {
+  is_seeking_ = is_seeking;
+  token_floor_ = token_floor;
+}
+
+bool lease_keeper::is_idle() const {
+  return !awaits(lease_wire::Request::ACQUIRE) && !awaits(lease_wire::Request::RELEASE) &&
+         std::ranges::none_of(singletons_, [](const auto& one) { return one.second.held.has_value(); });
+}
+
+bool lease_keeper::awaits(std::optional<lease_wire::Request::Action> action) const {
+  return std::ranges::any_of(sent_, [&](const auto& one) {
+    const auto& command = one.second.command;
+    return command ? command->action() == action : !action;
+  });
+}
+
+void lease_keeper::send(std::optional<lease_wire::Request> command, duration timeout, time_point now) {
+  auto& request = output_.requests.emplace_back();
+  request.id = lease_token(++requests_);
+  request.kind = command ? request_kind::write : request_kind::read_local;
+  request.body = command ? encode_lease_request(*command) : lease_query();
+  request.timeout = timeout;
+  request.who.name = std::string{node_prefix} + setup_.name;
+  request.from_node = request.frees_space = command.has_value();
+  sent_.emplace(request.id, sent_request{std::move(command), now, now + timeout});
+}
+
+void lease_keeper::step(time_point now) {
+  expire(now);
+  renew(now);
+  const auto lacks_one = std::ranges::any_of(singletons_, [](const auto& one) { return !one.second.held; });
+  if (is_seeking_ && lacks_one && !awaits(std::nullopt))
+    send(std::nullopt, lease_read_timeout, now);
+}
+
+void lease_keeper::expire(time_point now) {
+  std::erase_if(sent_, [&](const auto& one) { return one.second.deadline <= now; });
+  for (auto& [pool, one] : singletons_)
+    if (one.held && now >= one.held->valid_until)
+      lose(pool, now);
+}
+
+void lease_keeper::lose(std::size_t pool, time_point now) {
+  if (const auto held = std::exchange(singletons_.at(pool).held, std::nullopt))
+    output_.changes.push_back({pool, held->token, std::min(now, held->valid_until), false, true});
+}
+
+void lease_keeper::renew(time_point now) {
+  if (now < renew_at_)
+    return;
+  lease_wire::Request command;
+  auto shortest = duration::max();
+  for (const auto& [pool, one] : singletons_)
+    if (one.held && now < one.held->renewed_until) {
+      auto& lease = *command.add_leases();
+      lease.set_name(one.pool->name);
+      lease.set_token(one.held->token);
+      shortest = std::min<duration>(shortest, one.pool->options.lease);
+    }
+  if (command.leases().empty())
+    return;
+  renew_at_ = now + shortest / renewals_per_lease - interval / 2;
+  send(std::move(command), shortest, now);
+}
+
+void lease_keeper::close(std::size_t pool, time_point now) {
+  if (auto& one = singletons_.at(pool); one.held)
+    one.held->renewed_until = std::min(one.held->renewed_until, now + one.pool->options.drain);
+}
+
+void lease_keeper::release(std::size_t pool, time_point now) {
+  auto& one = singletons_.at(pool);
+  const auto held = std::exchange(one.held, std::nullopt);
+  if (!held)
+    return;
+  send_release(one, held->token, now);
+  const auto was_short = now < one.acquired_at + release_pause_max;
+  one.pause = std::clamp(was_short ? 2 * one.pause : duration{}, pause_after_release, release_pause_max);
+  one.not_before = now + one.pause;
+}
+
+void lease_keeper::send_release(singleton& one, std::uint64_t token, time_point now) {
+  ENSURE(!one.held, "a lease is released while its instance may run");
+  lease_wire::Request command;
+  command.set_action(lease_wire::Request::RELEASE);
+  auto& lease = *command.add_leases();
+  lease.set_name(one.pool->name);
+  lease.set_token(token);
+  one.not_before = now + pause_after_release;
+  send(std::move(command), lease_release_timeout, now);
+}
+
+void lease_keeper::acquire(time_point now) {
+  if (!is_seeking_ || awaits(lease_wire::Request::ACQUIRE))
+    return;
+  // A node that has a lease already lets the others go first.
+  const auto has_one =
+      std::ranges::any_of(singletons_, [](const auto& one) { return one.second.held.has_value(); });
+  const auto courtesy = has_one ? interval * 3 / 2 : duration{};
+  for (auto& [pool, one] : singletons_) {
+    if (one.held || !one.seen_since || now < one.not_before)
+      continue;
+    // The response to its acquisition was lost, or its release, or the lease has run out here.
+    if (one.seen.node() == setup_.self.value && one.seen.boot() == setup_.boot.value) {
+      send_release(one, one.seen.token(), now);
+      continue;
+    }
+    const std::chrono::milliseconds held_for{one.seen.node() != 0 ? one.seen.duration_ms() : 0};
+    if (now - *one.seen_since < held_for + courtesy)
+      continue;
+    lease_wire::Request command;
+    command.set_action(lease_wire::Request::ACQUIRE);
+    command.set_token_floor(token_floor_);
+    auto& lease = *command.add_leases();
+    lease.set_name(one.pool->name);
+    lease.set_version(one.seen.version());
+    lease.set_node(setup_.self.value);
+    lease.set_boot(setup_.boot.value);
+    lease.set_duration_ms(static_cast<std::uint64_t>(one.pool->options.lease.count()));
+    one.not_before = now + interval;
+    return send(std::move(command), valid_part_of(one.pool->options.lease), now);
+  }
+}
+
+void lease_keeper::on(const client_reply& reply, time_point now) {
+  // First, so that no late response revives a lease.
+  expire(now);
+  const auto sent = sent_.extract(reply.id);
+  lease_wire::Leases rows;
+  if (!sent || reply.code != errc::ok || !rows.ParseFromString(std::string{reply.body.view()}))
+    return;
+  if (const auto& [command, sent_at, deadline] = sent.mapped(); command)
+    take_result(*command, rows, sent_at, now);
+  else
+    observe(rows, now);
+  acquire(now);
+}
+
+void lease_keeper::observe(const lease_wire::Leases& rows, time_point now) {
+  for (auto& [pool, one] : singletons_) {
+    const auto* row = find_lease(rows.leases(), one.pool->name);
+    const auto& current = row != nullptr ? *row : lease_wire::Lease::default_instance();
+    if (!one.seen_since || current.version() > one.seen.version()) {
+      one.seen = current;
+      one.seen_since = now;
+    }
+  }
+}
+
+void lease_keeper::take_result(const lease_wire::Request& command, const lease_wire::Leases& changed,
+                               time_point sent_at, time_point now) {
+  for (auto& [pool, one] : singletons_) {
+    const auto* asked = find_lease(command.leases(), one.pool->name);
+    const auto* row = find_lease(changed.leases(), one.pool->name);
+    if (row != nullptr && row->version() > one.seen.version()) {
+      one.seen = *row;
+      one.seen_since = now;
+    }
+    const auto valid_until = sent_at + valid_part_of(one.pool->options.lease);
+    if (command.action() == lease_wire::Request::ACQUIRE && row != nullptr) {
+      ENSURE(!one.held, "a lease is acquired twice");
+      if (!is_seeking_) {
+        send_release(one, row->token(), now);
+        continue;
+      }
+      one.held = {row->token(), valid_until};
+      one.acquired_at = now;
+      output_.changes.push_back({pool, row->token(), valid_until, true});
+      renew_at_ = now;
+    } else if (command.action() == lease_wire::Request::RENEW && asked != nullptr && one.held &&
+               one.held->token == asked->token()) {
+      if (row == nullptr) {
+        lose(pool, now);
+      } else if (valid_until > one.held->valid_until) {
+        one.held->valid_until = valid_until;
+        output_.changes.push_back({pool, row->token(), valid_until});
+      }
+    }
+  }
+}
+
+}  // namespace quorate

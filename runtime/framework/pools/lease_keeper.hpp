@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Acquires, renews and releases the leases of a node's singletons.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "actors/traffic.hpp"
+#include "runtime/framework/effects/singleton_leases.hpp"
+#include "runtime/framework/pools/pool_setup.hpp"
+
+#include <map>
+#include <optional>
+#include <vector>
+
+namespace quorate {
+
+/// A node takes a lease that is free, or whose version it has seen for the lease's duration. The holder counts a shorter time, and
+/// from before each version was written. All times are those of pool_setup::lease_clock.
+/// Invariant: at most one node has a valid lease of a singleton, if the clocks' rates differ by less than 25 %.
+/// Source: C. Gray and D. Cheriton, "Leases" (1989).
+class lease_keeper {
+public:
+  /// How often `step` should be called.
+  static constexpr duration interval = std::chrono::milliseconds{100};
+
+  /// This node's lease has begun, was renewed, or has ended.
+  struct change {
+    std::size_t pool = 0;
+    std::uint64_t token = 0;
+    time_point valid_until{};
+    bool is_new = false;
+    bool has_ended = false;
+  };
+  struct output {
+    std::vector<client_request> requests;  ///< for group 0
+    std::vector<change> changes;
+  };
+
+  /// It keeps the singletons that this node is to run. `setup` outlives it.
+  explicit lease_keeper(const pool_role_setup& setup);
+
+  /// Whether to acquire leases. `token_floor`: see lease_wire::Request.
+  void seek(bool is_seeking, std::uint64_t token_floor);
+  void step(time_point now);
+  void on(const client_reply& reply, time_point now);
+  /// The instance is stopping. Its lease is renewed only for the pool's `drain`.
+  void close(std::size_t pool, time_point now);
+  /// The instance has exited.
+  void release(std::size_t pool, time_point now);
+  [[nodiscard]] output take() { return std::exchange(output_, {}); }
+
+  [[nodiscard]] bool has_singletons() const { return !singletons_.empty(); }
+  /// Whether it has no lease, and is neither acquiring nor releasing one.
+  [[nodiscard]] bool is_idle() const;
+
+private:
+  struct held_lease {
+    std::uint64_t token = 0;
+    time_point valid_until{};
+    time_point renewed_until = time_point::max();
+  };
+  struct singleton {
+    const known_pool* pool = nullptr;
+    lease_wire::Lease seen = {};
+    std::optional<time_point> seen_since = {};  ///< unset until the first read
+    std::optional<held_lease> held = {};
+    time_point not_before = long_ago;  ///< of the next acquisition or release
+    time_point acquired_at = long_ago;
+    duration pause = {};  ///< after its last release
+  };
+  struct sent_request {
+    std::optional<lease_wire::Request> command;  ///< unset for a read
+    time_point sent_at{};
+    time_point deadline{};
+  };
+
+  void send(std::optional<lease_wire::Request> command, duration timeout, time_point now);
+  void send_release(singleton& one, std::uint64_t token, time_point now);
+  [[nodiscard]] bool awaits(std::optional<lease_wire::Request::Action> action) const;
+  void expire(time_point now);
+  void lose(std::size_t pool, time_point now);
+  void renew(time_point now);
+  void acquire(time_point now);
+  void observe(const lease_wire::Leases& rows, time_point now);
+  void take_result(const lease_wire::Request& command, const lease_wire::Leases& changed, time_point sent_at,
+                   time_point now);
+
+  const pool_role_setup& setup_;
+  std::map<std::size_t, singleton> singletons_;  ///< by position in pool_setup::pools
+  bool is_seeking_ = false;
+  std::uint64_t token_floor_ = 0;
+  std::map<token, sent_request> sent_;
+  std::uint64_t requests_ = 0;
+  time_point renew_at_ = long_ago;
+  output output_;
+};
+
+}  // namespace quorate

@@ -1,0 +1,403 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/framework/pools/pool_router.hpp"
+
+#include "actors/wording.hpp"
+#include "runtime/framework/replicated/actor_request.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace quorate {
+
+namespace {
+
+constexpr timer_tag pool_router_alarm{1};
+/// Calls that may have run at a node are given up after this much silence.
+constexpr duration node_given_up_after = std::chrono::seconds{10};
+/// A node that stops or has no majority returns the calls that have had no instance for this long.
+constexpr duration unserved_for_max = std::chrono::milliseconds{400};
+constexpr duration survey_time_max = std::chrono::milliseconds{500};
+constexpr std::size_t surveys_max = 1'024;
+constexpr duration client_remembered_for = std::chrono::minutes{1};
+/// Deadlines that are closer together share a scan of all calls.
+constexpr duration expiry_resolution = std::chrono::milliseconds{2};
+/// Each pool may have this many calls, even if others have filled the router.
+constexpr std::size_t reserved_calls = 16;
+
+failure node_is_stopping() {
+  return {errc::shutting_down, "this node is stopping; the call was not executed"};
+}
+
+failure round_was_returned() {
+  return {errc::no_quorum, "this node cannot route calls at the moment; the call was not executed"};
+}
+
+}  // namespace
+
+pool_router::pool_router(pool_role_setup setup) : setup_(std::move(setup)) {
+  for (const auto& own : setup_.shared->pools)
+    pools_.try_emplace(own.name, own.name, &own, *setup_.shared);
+}
+
+// send_now, everywhere in this role: it saves nothing.
+
+// --- calls ---------------------------------------------------------------------------------------
+
+void pool_router::on(node_id, const admitted_calls& msg, out& o) {
+  if (msg.calls.client != 0) {
+    auto& caller = clients_[msg.calls.client];
+    caller.heard_at = o.now();
+    caller.is_awaited = !msg.calls.stays && !msg.calls.has_left;
+    poll_at_ = std::min(poll_at_, o.now() + pool_poll_interval);
+  }
+  for (const auto& request : msg.calls.list)
+    admit(msg, request, o.now());
+  finish_turn(o);
+}
+
+void pool_router::admit(const admitted_calls& msg, const pool_request& request, time_point now) {
+  const auto timeout = std::min(std::chrono::milliseconds{request.timeout_ms}, limits::pool_time_max);
+  routed_call call{nullptr, ++arrivals_,   msg.calls.client, msg.calls.round, request.id,
+                   now,     now + timeout, msg.user,         request.body,    request.is_idempotent};
+  if (const auto refusal = msg.refusals.find(request.id); refusal != msg.refusals.end())
+    return refuse(call, refusal->second);
+  const auto envelope = parse_envelope(request.body.view().substr(1));
+  ENSURE(envelope, "a malformed call was admitted");
+  const auto found = pools_.find(envelope->actor);
+  if (found == pools_.end() || !found->second.is_known())
+    return refuse(call,
+                  {errc::invalid_command, "This cluster has no pool or singleton " + quoted(envelope->actor) +
+                                              ". Check the name, and that a node's program has it."});
+  call.pool = &found->second;
+  if (stage_ > (msg.calls.stays ? stage::draining : stage::serving))
+    return refuse(call, node_is_stopping());
+  if (is_round_returned(call))
+    return refuse(call, round_was_returned());
+  if (const auto full = check_room(call)) {
+    ++call.pool->figures.results[full->code];
+    return refuse(call, *full);
+  }
+  ++calls_;
+  bytes_ += call.bytes();
+  expire_at_ = std::min(expire_at_, call.deadline);
+  use(found->second, now);
+  found->second.add(std::move(call));
+}
+
+status pool_router::check_room(const routed_call& call) const {
+  const auto own = call.pool->waiting_calls() + call.pool->open_calls();
+  if ((calls_ < setup_.limits.requests_max || own < std::min(reserved_calls, setup_.limits.requests_max)) &&
+      (bytes_ + call.bytes() <= setup_.limits.bytes_max || own == 0))
+    return std::nullopt;
+  return failure{errc::overloaded,
+                 "the queue of the pool " + quoted(call.pool->name()) + " is full: this node holds " +
+                     std::to_string(calls_) + " calls of " + std::to_string(bytes_) +
+                     " bytes (limits.requests-in-flight, and 64 MiB); the call was not executed"};
+}
+
+void pool_router::use(pool_queue& pool, time_point now) {
+  if (!pool.is_in_use(now))
+    poll_at_ = now;
+  pool.use(now);
+}
+
+void pool_router::on(node_id from, const channel_results& msg, out& o) {
+  const auto found = channels_.find(from);
+  if (found == channels_.end() || msg.router_boot != setup_.boot || msg.service_boot < found->second.boot())
+    return;
+  auto& channel = found->second;
+  const auto was_known = channel.is_responsive(o.now()) && msg.service_boot == channel.boot();
+  if (msg.service_boot > channel.boot())
+    for (auto& sent : channel.restart(msg.service_boot))
+      lose(from, std::move(sent), "has restarted", o.now());
+  if (channel.hear(msg, o.now()) || !was_known)
+    for (auto& [name, pool] : pools_)
+      pool.refresh(from, o.now());
+  for (const auto& result : msg.list)
+    if (auto sent = channel.settle(result))
+      settle(from, std::move(*sent), result, o.now());
+  finish_turn(o);
+}
+
+void pool_router::settle(node_id node, sent_call sent, const channel_result& result, time_point now) {
+  auto& call = sent.call;
+  call.pool->close(node, sent, &result, now);
+  if (result.fate == call_fate::refused)
+    return requeue(std::move(call), now);
+  if (result.fate == call_fate::unsupported && call.pool->is_singleton() == false) {
+    call.lacking.push_back(node);
+    return requeue(std::move(call), now);
+  }
+  if (result.code == errc::ok || result.code == errc::precondition_failed ||
+      result.code == errc::unknown_outcome)
+    finish(call, result.code, result.body, now);
+  else
+    fail(call, {result.code, std::string{result.body.view()}}, now);
+}
+
+void pool_router::lose(node_id node, sent_call sent, std::string_view why, time_point now) {
+  auto& call = sent.call;
+  call.pool->close(node, sent, nullptr, now);
+  if (call.is_idempotent && now < call.deadline && !std::exchange(call.may_have_run, true)) {
+    ++call.pool->figures.repeats;
+    return requeue(std::move(call), now);
+  }
+  const auto nodes = nodes_in(*view_->record);
+  const auto name = nodes.contains(node) ? nodes.at(node)->name() : text(node);
+  finish(
+      call, errc::unknown_outcome,
+      payload{"the node " + name + " " + std::string{why} + "; the call may or may not have been executed"},
+      now);
+}
+
+void pool_router::requeue(routed_call call, time_point now) {
+  if (is_round_returned(call))
+    return fail(call, round_was_returned(), now);
+  call.pool->add(std::move(call));
+}
+
+// --- results -------------------------------------------------------------------------------------
+
+void pool_router::finish(const routed_call& call, errc code, payload body, time_point now) {
+  ENSURE(calls_ > 0 && bytes_ >= call.bytes(), "a call is finished twice");
+  --calls_;
+  bytes_ -= call.bytes();
+  ++call.pool->figures.results[code];
+  call.pool->figures.time += now - call.arrived;
+  respond(call,
+          {call.id, code, may_query_elsewhere(code) && code != errc::overloaded, false, std::move(body)});
+}
+
+void pool_router::fail(const routed_call& call, const failure& why, time_point now) {
+  if (!call.may_have_run)
+    return finish(call, why.code, payload{why.message}, now);
+  finish(call, errc::unknown_outcome,
+         payload{"the call may have been executed by a node that has failed, and could not be repeated (" +
+                 std::string{to_string(why.code)} + ")"},
+         now);
+}
+
+void pool_router::refuse(const routed_call& call, const failure& why) {
+  respond(call, {call.id, why.code, may_query_elsewhere(why.code) && why.code != errc::overloaded, false,
+                 payload{why.message}});
+}
+
+void pool_router::respond(const routed_call& call, pool_result result) {
+  if (call.client == 0)
+    return replies_.list.push_back({token{call.id}, result.code, std::move(result.body)});
+  result.is_unordered = call.pool != nullptr && call.pool->is_singleton() == false;
+  if (result.is_returned) {
+    auto& caller = clients_[call.client];
+    caller.returned_round = std::max(caller.returned_round, call.client_round);
+  }
+  results_[call.client].list.push_back(std::move(result));
+}
+
+bool pool_router::is_round_returned(const routed_call& call) const {
+  const auto caller = clients_.find(call.client);
+  return caller != clients_.end() && call.client_round <= caller->second.returned_round;
+}
+
+// --- the cluster and the node --------------------------------------------------------------------
+
+void pool_router::on(node_id, const pool_router_view& msg, out& o) {
+  const auto before = std::exchange(view_, msg.view);
+  if (before && before->record == view_->record)
+    return;
+  auto advertised = advertised_pools(*view_->record);
+  for (const auto& [name, nodes] : advertised)
+    pools_.try_emplace(name, name, nullptr, *setup_.shared);
+  for (auto& [name, pool] : pools_) {
+    std::map<node_id, pool_channel*> nodes;
+    for (const auto node : advertised[name])
+      nodes[node] = &channels_.try_emplace(node, node, setup_).first->second;
+    if (pool.is_in_use(o.now()) && pool.nodes() != advertised[name])
+      poll_at_ = o.now();
+    pool.set_nodes(nodes, setup_.self, o.now());
+  }
+  finish_turn(o);
+}
+
+void pool_router::on(node_id, const service_drains& msg, out& o) {
+  if (stage_ == stage::serving)
+    o.send_now(setup_.self, pool_results{0, true});
+  stage_ = std::max(stage_, msg.is_done ? stage::closing : stage::draining);
+  finish_turn(o);
+}
+
+void pool_router::on(node_id, const survey_pools& msg, out& o) {
+  if (!view_ || surveys_.size() >= surveys_max) {
+    replies_.list.push_back({msg.id, view_ ? errc::overloaded : errc::not_founded,
+                             payload{"this node cannot list the pools at the moment"}});
+  } else {
+    surveys_.push_back({msg.id, o.now()});
+    for (auto& [name, pool] : pools_)
+      pool.use(o.now());
+    poll_at_ = o.now();
+  }
+  finish_turn(o);
+}
+
+void pool_router::answer_surveys(time_point now) {
+  std::erase_if(surveys_, [&](const survey& asked) {
+    const auto is_heard = [&](node_id node) { return channels_.at(node).heard_at() >= asked.asked_at; };
+    const auto is_complete = [&](const auto& pool) {
+      return std::ranges::all_of(pool.second.nodes(), is_heard);
+    };
+    if (now < asked.asked_at + survey_time_max && !std::ranges::all_of(pools_, is_complete))
+      return false;
+    const auto found = survey_of(pools_, channels_, *view_->record, asked.asked_at);
+    replies_.list.push_back({asked.id, errc::ok, payload{found.SerializeAsString()}});
+    return true;
+  });
+}
+
+// --- time ----------------------------------------------------------------------------------------
+
+void pool_router::on(timer_tag, out& o) {
+  alarm_ = time_point::max();
+  finish_turn(o);
+}
+
+void pool_router::poll(time_point now) {
+  abandon_silent(now);
+  auto is_in_use = false;
+  for (auto& [name, pool] : pools_) {
+    if (!pool.is_in_use(now))
+      continue;
+    is_in_use = true;
+    pool.refresh_all(now);
+    return_unserved(pool, now);
+    for (const auto node : pool.nodes())
+      channels_.at(node).poll(now);
+  }
+  for (auto& [node, channel] : channels_)
+    if (channel.open_calls() > 0 && channel.polled_at() < now)
+      channel.poll(now);
+  // A client with calls here may still have one of them returned.
+  if (calls_ == 0 || clients_.size() > setup_.limits.requests_max)
+    std::erase_if(clients_, [&](const auto& one) {
+      return now - one.second.heard_at > client_remembered_for &&
+             (calls_ == 0 || one.second.returned_round == 0);
+    });
+  poll_at_ = is_in_use || !clients_.empty() ? now + pool_poll_interval : time_point::max();
+  show_figures();
+}
+
+void pool_router::abandon_silent(time_point now) {
+  for (auto& [node, channel] : channels_) {
+    if (channel.is_responsive(now))
+      continue;
+    const auto is_given_up = now - channel.heard_at() >= std::max(node_given_up_after, setup_.suspect_after);
+    const auto is_lost = [&](const sent_call& sent) {
+      return is_given_up || (sent.call.is_idempotent && !sent.call.may_have_run) ||
+             sent.call.pool->is_replaced(sent);
+    };
+    for (auto& sent : channel.abandon_if(is_lost))
+      lose(node, std::move(sent), "does not respond", now);
+  }
+}
+
+void pool_router::return_unserved(pool_queue& pool, time_point now) {
+  if (pool.waiting_calls() == 0 || pool.has_ready_node())
+    return pool.unserved_since.reset();
+  pool.unserved_since = pool.unserved_since.value_or(now);
+  if (now - *pool.unserved_since < unserved_for_max || (stage_ == stage::serving && view_->majority))
+    return;
+  const auto why = stage_ != stage::serving
+                       ? node_is_stopping()
+                       : failure{errc::no_quorum, "this node reaches neither a majority nor an instance of " +
+                                                      quoted(pool.name()) + "; the call was not executed"};
+  for (const auto& call : pool.remove_waiting_if([](const routed_call&) { return true; }))
+    fail(call, why, now);
+}
+
+void pool_router::expire(time_point now) {
+  auto next = time_point::max();
+  const auto is_late = [&](const routed_call& call) {
+    if (call.deadline > now)
+      next = std::min(next, call.deadline);
+    return call.deadline <= now;
+  };
+  for (auto& [name, pool] : pools_)
+    for (const auto& call : pool.remove_waiting_if(is_late))
+      fail(call,
+           pool.has_ready_node()
+               ? failure{errc::overloaded, "all instances of " + quoted(name) +
+                                               " were busy until the deadline; the call was not executed"}
+               : failure{errc::no_instance, "no instance of " + quoted(name) +
+                                                " was reachable by the deadline; the call was not executed "
+                                                "(see quorate pool list)"},
+           now);
+  for (auto& [node, channel] : channels_)
+    for (auto& sent : channel.abandon_if([&](const sent_call& one) { return is_late(one.call); }))
+      lose(node, std::move(sent), "has not responded by the deadline", now);
+  expire_at_ = std::max(next, now + expiry_resolution);
+}
+
+void pool_router::show_figures() {
+  std::map<std::string, routed_pool_figures> all;
+  for (const auto& [name, pool] : pools_) {
+    auto& figures = all[name] = pool.figures;
+    figures.waiting = pool.waiting_calls();
+    figures.open = pool.open_calls();
+  }
+  setup_.shared->show_routed(std::move(all));
+}
+
+void pool_router::finish_turn(out& o) {
+  const auto now = o.now();
+  if (now >= expire_at_)
+    expire(now);
+  if (now >= poll_at_)
+    poll(now);
+  auto due = std::min(expire_at_, poll_at_);
+  for (auto& [name, pool] : pools_) {
+    for (const auto& [call, why] : pool.dispatch(now, o.prng()))
+      fail(call, why, now);
+    due = std::min(due, pool.due(now));
+  }
+  for (auto& [node, channel] : channels_)
+    if (auto calls = channel.take(now))
+      o.send_now(node, std::move(*calls));
+  answer_surveys(now);
+  if (!surveys_.empty())
+    due = std::min(due, surveys_.front().asked_at + survey_time_max);
+
+  for (auto& [number, results] : std::exchange(results_, {})) {
+    results.client = number;
+    o.send_now(setup_.self, std::move(results));
+  }
+  if (!replies_.list.empty())
+    o.send_now(setup_.self, std::exchange(replies_, {}));
+  const auto is_awaited = [&](const auto& one) {
+    return one.second.is_awaited && now - one.second.heard_at < setup_.suspect_after;
+  };
+  if (stage_ == stage::closing && calls_ == 0 && std::ranges::none_of(clients_, is_awaited)) {
+    stage_ = stage::closed;
+    setup_.shared->drained();
+  }
+  if (due < alarm_) {
+    alarm_ = due;
+    o.set_timer(pool_router_alarm, std::max(due - now, duration{0}));
+  }
+}
+
+void pool_router::verify() const {
+  std::size_t waiting = 0;
+  std::size_t open = 0;
+  for (const auto& [name, pool] : pools_) {
+    pool.verify();
+    waiting += pool.waiting_calls();
+    open += pool.open_calls();
+  }
+  ENSURE(waiting + open == calls_ && (calls_ > 0 || bytes_ == 0), "pool_router: its calls are miscounted");
+  for (const auto& [node, channel] : channels_) {
+    channel.verify();
+    open -= channel.open_calls();
+  }
+  ENSURE(open == 0, "pool_router: its pools and channels differ about the open calls");
+  ENSURE(calls_ == 0 || alarm_ <= expire_at_, "pool_router: a deadline has no timer");
+}
+
+}  // namespace quorate

@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The role that takes a node's calls of pools to their instances.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "actors/role.hpp"
+#include "runtime/framework/pools/pool_survey.hpp"
+#include "runtime/messages/pool_messages.hpp"
+#include "runtime/shards/pool_views.hpp"
+
+namespace quorate {
+
+/// Queues admitted calls by pool, sends them over a channel to each node, and polls the nodes of the pools that are in use.
+/// Invariants: every call gets one result by its deadline. A call goes to another node only after a refusal, or once if it
+/// is idempotent. Only a call that never runs gets a code that says so.
+/// Durability: it saves nothing. Its boot makes its numbers new.
+class pool_router {
+public:
+  using out = outbox<channel_calls, pool_results, client_replies>;
+  using handles = messages<admitted_calls, channel_results, survey_pools, service_drains, pool_router_view>;
+  static constexpr role_kind kind = role_kind::pool_router;
+
+  explicit pool_router(pool_role_setup setup);
+  pool_router(const pool_router&) = delete;  // its parts refer to one another
+  pool_router& operator=(const pool_router&) = delete;
+
+  void start(out&) { show_figures(); }
+  void on(node_id from, const admitted_calls& msg, out& o);
+  void on(node_id from, const channel_results& msg, out& o);
+  void on(node_id from, const survey_pools& msg, out& o);
+  void on(node_id from, const service_drains& msg, out& o);
+  void on(node_id from, const pool_router_view& msg, out& o);
+  void on(timer_tag tag, out& o);
+
+  void verify() const;
+
+private:
+  enum class stage : std::uint8_t {
+    serving,
+    draining,  ///< it routes only for clients that have no other node, such as its instances
+    closing,   ///< its instances have ended, and it takes no further calls
+    closed,
+  };
+  struct client {
+    std::uint64_t returned_round = 0;
+    time_point heard_at{};
+    bool is_awaited = false;  ///< a drain waits until it has left
+  };
+  struct survey {
+    token id;
+    time_point asked_at{};
+  };
+
+  void admit(const admitted_calls& msg, const pool_request& request, time_point now);
+  [[nodiscard]] status check_room(const routed_call& call) const;
+  void use(pool_queue& pool, time_point now);
+  void settle(node_id node, sent_call sent, const channel_result& result, time_point now);
+  /// Repeats or fails a call that may have run.
+  void lose(node_id node, sent_call sent, std::string_view why, time_point now);
+  void requeue(routed_call call, time_point now);
+  /// Ends a call that `admit` has counted.
+  void finish(const routed_call& call, errc code, payload body, time_point now);
+  /// The same for one that has not run at the node that had it last. The client may try another node after some codes.
+  void fail(const routed_call& call, const failure& why, time_point now);
+  /// Responds to a call that has not run.
+  void refuse(const routed_call& call, const failure& why);
+  void respond(const routed_call& call, pool_result result);
+  [[nodiscard]] bool is_round_returned(const routed_call& call) const;
+
+  void poll(time_point now);
+  void abandon_silent(time_point now);
+  void return_unserved(pool_queue& pool, time_point now);
+  void expire(time_point now);
+  void answer_surveys(time_point now);
+  void show_figures();
+  /// Ends every handler: sends what is ready, and sets the timer.
+  void finish_turn(out& o);
+
+  pool_role_setup setup_;
+  shared_view view_;        ///< null until the first arrives
+  pool_channels channels_;  ///< never erased, because their numbers must go on
+  pool_queues pools_;       ///< likewise their rounds
+  std::map<std::uint64_t, client> clients_;
+  std::vector<survey> surveys_;
+  stage stage_ = stage::serving;
+
+  std::uint64_t arrivals_ = 0;
+  std::size_t calls_ = 0;  ///< waiting or open
+  std::size_t bytes_ = 0;
+  time_point expire_at_ = time_point::max();  ///< no later than any call's deadline
+  time_point poll_at_ = time_point::max();
+  time_point alarm_ = time_point::max();
+
+  std::map<std::uint64_t, pool_results> results_;  ///< of this turn, by client
+  client_replies replies_;                         ///< of this turn, for gateways
+};
+
+}  // namespace quorate

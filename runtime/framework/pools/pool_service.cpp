@@ -1,0 +1,287 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/framework/pools/pool_service.hpp"
+
+#include "actors/wording.hpp"
+#include "runtime/framework/replicated/actor_request.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace quorate {
+
+namespace {
+
+constexpr timer_tag pool_service_tick{1};
+/// Longer than a router waits for a silent node.
+constexpr duration router_forgotten_after = std::chrono::seconds{30};
+/// A node takes this many times the calls that one router holds.
+constexpr std::size_t routers_served_in_full = 4;
+
+}  // namespace
+
+pool_service::pool_service(pool_role_setup setup) : setup_(std::move(setup)) {
+  const auto& known = setup_.shared->pools;
+  for (std::size_t i = 0; i < known.size(); ++i)
+    if (known[i].is_hosted)
+      pools_.emplace(known[i].name, hosted_pool{i, &known[i]});
+}
+
+// send_now, everywhere in this role: it saves nothing, and a lease is durable before group 0 responds.
+
+// --- calls ---------------------------------------------------------------------------------------
+
+void pool_service::on(node_id from, const channel_calls& msg, out& o) {
+  auto& session = sessions_.try_emplace(from, from, msg.router_boot, setup_).first->second;
+  if (msg.router_boot < session.boot())
+    return;
+  if (msg.router_boot > session.boot())
+    session = router_session{from, msg.router_boot, setup_};
+  const auto lease_now = setup_.shared->lease_clock(o.now());
+  session.receive(msg, o.now(), [&](const channel_call& call) { accept(from, session, call, lease_now); });
+  finish_turn(o);
+}
+
+bool pool_service::has_room() const {
+  return passed_.size() < routers_served_in_full * setup_.limits.requests_max &&
+         bytes_ + held_bytes_ < setup_.limits.bytes_max;
+}
+
+void pool_service::accept(node_id router, router_session& session, const channel_call& call,
+                          time_point lease_now) {
+  const auto envelope = call.body.empty() ? std::nullopt : parse_envelope(call.body.view().substr(1));
+  const auto found = envelope ? pools_.find(envelope->actor) : pools_.end();
+  if (found == pools_.end())
+    return session.finish({call.number, call_fate::refused});
+  auto& pool = found->second;
+  auto& own = session.pools[pool.index];
+  const auto is_in_turn = !pool.is_singleton() || (call.lease == pool.term && call.round > own.refused_round);
+  if (!pool.is_open || !is_in_turn || !has_room()) {
+    own.refused_round = std::max(own.refused_round, call.round);
+    return session.finish({call.number, call_fate::refused, errc::ok, {}, pool.load - own.load});
+  }
+  ++pool.load;
+  ++own.load;
+  bytes_ += call.body.size();
+  passed_.emplace(++calls_, passed_call{router, session.boot(), call.number, &pool, call.body.size()});
+  orders_.calls.push_back({calls_, pool.index, pool.term,
+                           lease_now + std::chrono::milliseconds{call.timeout_ms}, call.user, call.body});
+}
+
+void pool_service::on(node_id, const instance_reports& msg, out& o) {
+  for (auto result : msg.results) {
+    const auto entry = passed_.extract(result.number);
+    ENSURE(entry, "the supervisor reports a call that it does not have");
+    const auto& call = entry.mapped();
+    --call.pool->load;
+    bytes_ -= call.bytes;
+    call.pool->completed += result.fate == call_fate::finished ? 1 : 0;
+    auto& session = sessions_.at(call.router);
+    if (session.boot() != call.router_boot)
+      continue;
+    result.number = call.number;
+    result.other_load = call.pool->load - --session.pools[call.pool->index].load;
+    session.finish(std::move(result));
+  }
+  const auto lease_now = setup_.shared->lease_clock(o.now());
+  for (const auto& [index, term, counts] : msg.changes) {
+    auto& pool = hosted_at(index);
+    if (term != pool.term)
+      continue;
+    pool.counts = counts;
+    pool.is_open = pool.is_open && !counts.is_closed;
+    has_news_ = true;
+    if (pool.is_singleton() && counts.is_closed)
+      leases_.close(index, lease_now);
+    if (pool.is_singleton() && counts.has_ended)
+      leases_.release(index, lease_now);
+    if (counts.has_ended)
+      end_term(pool);
+  }
+  if (has_news_)
+    steer(lease_now);
+  finish_turn(o);
+}
+
+// --- terms ---------------------------------------------------------------------------------------
+
+pool_service::hosted_pool& pool_service::hosted_at(std::size_t index) {
+  return pools_.at(setup_.shared->pools.at(index).name);
+}
+
+void pool_service::begin_term(hosted_pool& pool, std::uint64_t term, time_point valid_until) {
+  ENSURE(pool.term == 0 && term != 0, "the pool " + pool.known->name + " is started twice");
+  pool.term = term;
+  pool.is_open = has_news_ = true;
+  ++pool.terms;
+  pool.earlier_failures += std::exchange(pool.counts.failures, 0);
+  orders_.changes.push_back({instance_orders::action::start, pool.index, term, valid_until});
+}
+
+void pool_service::end_term(hosted_pool& pool) {
+  pool.term = 0;
+  pool.is_open = false;
+  pool.counts.running = 0;
+  has_news_ = true;
+}
+
+void pool_service::steer(time_point lease_now) {
+  const auto is_leaving =
+      is_stopping_ || (view_ && (!view_->moved.empty() || view_->map->is_draining(setup_.self)));
+  has_news_ = std::exchange(is_leaving_, is_leaving) != is_leaving || has_news_;
+  const auto is_serving = view_ && view_->record->level() >= pools_level && !is_leaving;
+  leases_.seek(is_serving, view_ ? view_->record->numbers_from() : 0);
+  for (auto& [name, pool] : pools_) {
+    if (is_serving && pool.term == 0 && !pool.is_singleton()) {
+      begin_term(pool, pool.terms + 1, time_point::max());
+    } else if (!is_serving && std::exchange(pool.is_open, false)) {
+      orders_.changes.push_back({instance_orders::action::stop, pool.index, pool.term});
+      if (pool.is_singleton())
+        leases_.close(pool.index, lease_now);
+    }
+  }
+}
+
+void pool_service::on(node_id, const lease_reply& msg, out& o) {
+  if (msg.reply.code == errc::precondition_failed)
+    o.note(severity::warning, "a singleton cannot start: " + std::string{msg.reply.body.view()});
+  leases_.on(msg.reply, setup_.shared->lease_clock(o.now()));
+  finish_turn(o);
+}
+
+void pool_service::follow_leases(out& o) {
+  auto [requests, changes] = leases_.take();
+  if (!requests.empty())
+    o.send_now(setup_.self, client_requests{std::move(requests)});
+  for (const auto& change : changes) {
+    auto& pool = hosted_at(change.pool);
+    if (change.is_new) {
+      o.note(severity::info, "starting the singleton " + quoted(pool.known->name) + " with token " +
+                                 std::to_string(change.token));
+      begin_term(pool, change.token, change.valid_until);
+      continue;
+    }
+    ENSURE(change.token == pool.term, "a lease has outlived its term");
+    orders_.changes.push_back({instance_orders::action::extend, change.pool, pool.term, change.valid_until});
+    if (change.has_ended) {
+      o.note(severity::warning, "the lease of the singleton " + quoted(pool.known->name) +
+                                    " could not be renewed in time; stopping its instance");
+      end_term(pool);
+    }
+  }
+}
+
+void pool_service::on(node_id, const pool_service_view& msg, out& o) {
+  view_ = msg.view;
+  steer(setup_.shared->lease_clock(o.now()));
+  finish_turn(o);
+}
+
+void pool_service::on(node_id, const drain_pools&, out& o) {
+  is_stopping_ = true;
+  o.send_now(setup_.self, service_drains{});
+  steer(setup_.shared->lease_clock(o.now()));
+  finish_turn(o);
+}
+
+bool pool_service::is_drained(time_point now) const {
+  // A router that does not know yet would send a call, whose outcome it could never learn.
+  const auto may_call = [&](const auto& one) {
+    return !one.second.has_left() && now - one.second.heard_at() < setup_.suspect_after;
+  };
+  return passed_.empty() && leases_.is_idle() && std::ranges::none_of(sessions_, may_call) &&
+         std::ranges::all_of(pools_, [](const auto& one) { return one.second.term == 0; });
+}
+
+// --- output --------------------------------------------------------------------------------------
+
+pool_wire::Pool pool_service::describe(const hosted_pool& pool) const {
+  const auto& options = pool.known->options;
+  pool_wire::Pool status;
+  status.set_name(pool.known->name);
+  status.set_singleton(pool.is_singleton());
+  status.set_balancer(options.balancer);
+  status.set_instances(pool.is_singleton() && pool.term == 0 ? 0 : options.instances);
+  status.set_running(pool.counts.running);
+  status.set_concurrency(options.concurrency);
+  // A singleton's calls may as well wait here while it starts.
+  status.set_accepting(pool.is_open && (pool.is_singleton() || pool.counts.running > 0));
+  status.set_lease(pool.is_singleton() ? pool.term : 0);
+  status.set_load(pool.load);
+  status.set_completed(pool.completed);
+  status.set_restarts(pool.earlier_failures + pool.counts.failures);
+  status.set_last_failure(pool.counts.last_failure);
+  status.set_failures_in_a_row(pool.counts.failures_in_a_row);
+  return status;
+}
+
+std::string pool_service::status_for(const router_session& session) {
+  pool_wire::Status status;
+  status.set_number(++statuses_);
+  status.set_draining(is_leaving_);
+  for (const auto& [name, pool] : pools_) {
+    auto& one = *status.add_pools() = describe(pool);
+    if (const auto own = session.pools.find(pool.index); own != session.pools.end())
+      one.set_own_load(own->second.load);
+  }
+  return status.SerializeAsString();
+}
+
+void pool_service::show_figures() const {
+  std::map<std::string, hosted_pool_figures> all;
+  for (const auto& [name, pool] : pools_) {
+    const auto status = describe(pool);
+    all[name] = {pool.is_singleton(), status.instances(),
+                 status.running(),    std::uint64_t{status.running()} * status.concurrency(),
+                 pool.load,           pool.completed,
+                 status.restarts(),   pool.is_singleton() ? pool.terms : 0};
+  }
+  setup_.shared->show_hosted(std::move(all));
+}
+
+void pool_service::on(timer_tag, out& o) {
+  has_timer_ = false;
+  leases_.step(setup_.shared->lease_clock(o.now()));
+  for (auto& [router, session] : sessions_)
+    if (o.now() - session.heard_at() > router_forgotten_after)
+      session.forget_calls();
+  show_figures();
+  finish_turn(o);
+}
+
+void pool_service::finish_turn(out& o) {
+  follow_leases(o);
+  if (!orders_.changes.empty() || !orders_.calls.empty())
+    setup_.shared->order(std::exchange(orders_, {}));
+  auto has_calls = !passed_.empty();
+  held_bytes_ = 0;
+  for (auto& [router, session] : sessions_) {
+    const auto is_listening = o.now() - session.heard_at() < setup_.suspect_after;
+    const auto tells_status = session.wants_status() || (has_news_ && is_listening);
+    if (auto results = session.take(tells_status ? status_for(session) : std::string{}))
+      o.send_now(router, std::move(*results));
+    held_bytes_ += session.held_bytes();
+    has_calls = has_calls || session.has_calls();
+  }
+  if (std::exchange(has_news_, false))
+    show_figures();
+  if (is_stopping_ && !has_drained_ && is_drained(o.now())) {
+    has_drained_ = true;
+    o.send_now(setup_.self, service_drains{true});
+  }
+  const auto has_work = has_calls || leases_.has_singletons() || is_stopping_ != has_drained_;
+  if (has_work && !std::exchange(has_timer_, true))
+    o.set_timer(pool_service_tick, lease_keeper::interval);
+}
+
+void pool_service::verify() const {
+  std::size_t load = 0;
+  for (const auto& [name, pool] : pools_) {
+    load += pool.load;
+    ENSURE(pool.term != 0 || !pool.is_open, "pool_service: " + name + " takes calls without a term");
+  }
+  ENSURE(load == passed_.size() && (load > 0 || bytes_ == 0), "pool_service: its calls are miscounted");
+  for (const auto& [router, session] : sessions_)
+    session.verify();
+}
+
+}  // namespace quorate

@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The role that runs a node's instances for the routers of all nodes.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "actors/role.hpp"
+#include "runtime/framework/pools/lease_keeper.hpp"
+#include "runtime/framework/pools/router_session.hpp"
+#include "runtime/messages/pool_messages.hpp"
+#include "runtime/messages/pools.pb.h"
+#include "runtime/shards/pool_views.hpp"
+
+#include <unordered_map>
+
+namespace quorate {
+
+/// Decides when a pool's instances run, and passes calls to the supervisor, which runs them in the program's actor system.
+/// Invariants: a call is passed on at most once, and never after a refusal. A singleton's call is passed on only under the lease that
+/// it names. A lease is released only after its instances have exited, or after it has run out.
+/// Durability: it saves nothing. It ignores calls for its earlier boots.
+class pool_service {
+public:
+  using out = outbox<channel_results, client_requests, service_drains>;
+  using handles = messages<channel_calls, instance_reports, lease_reply, pool_service_view, drain_pools>;
+  static constexpr role_kind kind = role_kind::pool_service;
+
+  explicit pool_service(pool_role_setup setup);
+  pool_service(const pool_service&) = delete;  // its parts refer to its setup
+  pool_service& operator=(const pool_service&) = delete;
+
+  void start(out&) const { show_figures(); }
+  void on(node_id from, const channel_calls& msg, out& o);
+  void on(node_id from, const instance_reports& msg, out& o);
+  void on(node_id from, const lease_reply& msg, out& o);
+  void on(node_id from, const pool_service_view& msg, out& o);
+  void on(node_id from, const drain_pools& msg, out& o);
+  void on(timer_tag tag, out& o);
+
+  void verify() const;
+
+private:
+  struct hosted_pool {
+    std::size_t index = 0;  ///< in pool_setup::pools
+    const known_pool* known = nullptr;
+    std::uint64_t term = 0;  ///< 0: no instance runs
+    bool is_open = false;
+    instance_counts counts = {};  ///< of the last term
+    std::uint32_t load = 0;
+    std::uint64_t completed = 0;
+    std::uint64_t earlier_failures = 0;
+    std::uint64_t terms = 0;
+
+    [[nodiscard]] bool is_singleton() const { return known->is_singleton == true; }
+  };
+  /// A call that the supervisor has.
+  struct passed_call {
+    node_id router;
+    boot_id router_boot;
+    std::uint64_t number = 0;
+    hosted_pool* pool = nullptr;
+    std::size_t bytes = 0;
+  };
+
+  void accept(node_id router, router_session& session, const channel_call& call, time_point lease_now);
+  [[nodiscard]] bool has_room() const;
+  [[nodiscard]] hosted_pool& hosted_at(std::size_t index);
+  void begin_term(hosted_pool& pool, std::uint64_t term, time_point valid_until);
+  void end_term(hosted_pool& pool);
+  /// Starts or stops the pools, as the view and a drain require.
+  void steer(time_point lease_now);
+  void follow_leases(out& o);
+  [[nodiscard]] std::string status_for(const router_session& session);
+  [[nodiscard]] pool_wire::Pool describe(const hosted_pool& pool) const;
+  [[nodiscard]] bool is_drained(time_point now) const;
+  void show_figures() const;
+  /// Ends every handler: sends what is ready, and sets the timer.
+  void finish_turn(out& o);
+
+  pool_role_setup setup_;
+  shared_view view_;  ///< null until the first arrives
+  std::map<std::string, hosted_pool, std::less<>> pools_;
+  lease_keeper leases_{setup_};
+  std::map<node_id, router_session> sessions_;  ///< never erased, or a repeated call could run again
+  std::unordered_map<std::uint64_t, passed_call> passed_;
+  std::size_t bytes_ = 0;       ///< of those
+  std::size_t held_bytes_ = 0;  ///< of the sessions' results, as of the last turn
+  std::uint64_t calls_ = 0;
+  std::uint64_t statuses_ = 0;
+  bool is_stopping_ = false;  ///< the process
+  bool is_leaving_ = false;   ///< also while the node is being removed
+  bool has_drained_ = false;
+  bool has_timer_ = false;
+
+  // Of this turn:
+  instance_orders orders_;
+  bool has_news_ = false;
+};
+
+}  // namespace quorate

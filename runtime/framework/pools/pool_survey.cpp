@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/framework/pools/pool_survey.hpp"
+
+#include "runtime/shards/pool_members.hpp"
+#include "runtime/shards/shard_map.hpp"
+
+#include <algorithm>
+
+namespace quorate {
+
+std::map<std::string, std::vector<node_id>> advertised_pools(const wire::Epoch& record) {
+  std::map<std::string, std::vector<node_id>> pools;
+  if (record.level() < pools_level)
+    return pools;
+  for (const auto& [id, node] : nodes_in(record))
+    for (const auto& entry : node->protocols())
+      if (entry.starts_with(pool_entry_prefix))
+        if (auto& nodes = pools[entry.substr(pool_entry_prefix.size())];
+            nodes.size() < limits::pool_nodes_max)
+          nodes.push_back(id);
+  return pools;
+}
+
+pool_wire::Survey survey_of(const pool_queues& pools, const pool_channels& channels,
+                            const wire::Epoch& record, time_point asked_at) {
+  const auto nodes = nodes_in(record);
+  pool_wire::Survey survey;
+  for (const auto& [name, pool] : pools) {
+    if (!pool.is_known())
+      continue;
+    auto& entry = *survey.add_pools();
+    entry.set_name(name);
+    entry.set_singleton(pool.is_singleton().value_or(false));
+    entry.set_balancer(pool.policy_name());
+    entry.set_waiting(static_cast<std::uint32_t>(pool.waiting_calls()));
+    for (const auto id : pool.nodes()) {
+      const auto& channel = channels.at(id);
+      auto& node = *entry.add_nodes();
+      node.set_name(nodes.at(id)->name());
+      node.set_reachable(channel.heard_at() >= asked_at);
+      node.set_draining(node.reachable() && channel.is_draining());
+      if (const auto* status = channel.status_of(name); status != nullptr && node.reachable())
+        *node.mutable_pool() = *status;
+    }
+    std::sort(entry.mutable_nodes()->begin(), entry.mutable_nodes()->end(),
+              [](const auto& left, const auto& right) { return left.name() < right.name(); });
+  }
+  return survey;
+}
+
+}  // namespace quorate

@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Converts between stored structs and JSON. docs/http.md defines the mapping.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "runtime/framework/replicated/codec/inspected_type.hpp"
+
+#include <nlohmann/json_fwd.hpp>
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace quorate::detail {
+
+/// Returns nothing if CAF has no type with this ID.
+[[nodiscard]] std::optional<inspected_type> describe_caf_type(caf::type_id_t id);
+
+/// Returns a default-constructed object.
+[[nodiscard]] std::shared_ptr<void> make_inspected(const inspected_type& type);
+
+/// Returns the name of the JSON field that says which alternative the variant `field` holds.
+[[nodiscard]] std::string variant_tag(caf::string_view field);
+
+/// Returns a type's name, or its ID if the program has not registered it with CAF.
+[[nodiscard]] std::string alternative_name(caf::type_id_t id);
+
+/// Whether `name` is `full_name`, with or without its namespace or package.
+[[nodiscard]] bool names_type(std::string_view name, std::string_view full_name);
+
+struct struct_json {
+  std::string text;
+  bool is_plain = true;  ///< it has no Protobuf message, and all its strings are UTF-8
+};
+
+/// Returns nothing if the bytes are malformed.
+[[nodiscard]] std::optional<struct_json> struct_to_json(const inspected_type& type, std::string_view bytes);
+
+/// Returns the encoded value. Throws std::invalid_argument with the path of a wrong field.
+/// \pre The depth of `document` is limited, because it decides that of the stack.
+[[nodiscard]] std::string struct_from_json(const inspected_type& type, const nlohmann::json& document);
+
+}  // namespace quorate::detail

@@ -1,0 +1,204 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Reads the format of struct_format.hpp from untrusted bytes.
+#include "runtime/encoding/varint.hpp"
+#include "runtime/framework/replicated/codec/struct_format.hpp"
+#include "runtime/framework/replicated/codec/value_codec.hpp"
+
+#include <algorithm>
+#include <bit>
+#include <limits>
+#include <vector>
+
+namespace quorate::detail {
+
+namespace {
+
+/// Refuses a number of more than 64 bits.
+bool read_varint(std::string_view& in, std::uint64_t& number) {
+  const auto bytes = in;
+  constexpr auto longest = encoding::varint_bytes_max;
+  return encoding::take_varint(in, number) && (bytes.size() - in.size() < longest || bytes[longest - 1] <= 1);
+}
+
+/// Every element takes at least one byte, so a size above the rest of the input is malformed.
+bool read_size(std::string_view& in, std::size_t& size) {
+  std::uint64_t number = 0;
+  if (!read_varint(in, number) || number > in.size())
+    return false;
+  size = number;
+  return true;
+}
+
+bool read_bytes(std::string_view& in, std::string_view& bytes) {
+  std::size_t size = 0;
+  if (!read_size(in, size))
+    return false;
+  bytes = in.substr(0, size);
+  in.remove_prefix(size);
+  return true;
+}
+
+class struct_reader final : public caf::deserializer {
+public:
+  using type_list = caf::span<const caf::type_id_t>;
+
+  explicit struct_reader(std::string_view bytes) : rest_(bytes) {}
+
+  [[nodiscard]] bool at_end() const { return rest_.empty(); }
+
+  bool fetch_next_object_type(caf::type_id_t&) override { return false; }
+  bool begin_object(caf::type_id_t, caf::string_view) override {
+    std::string_view fields;
+    if (++depth_ > struct_depth_max || !read_bytes(rest_, fields))
+      return false;
+    open_.push_back({fields, rest_});
+    for (std::string_view field_name, field_value; !fields.empty();)
+      if (!read_bytes(fields, field_name) || !read_bytes(fields, field_value))
+        return false;
+    return true;
+  }
+  bool end_object() override {
+    rest_ = open_.back().after;
+    open_.pop_back();
+    --depth_;
+    return true;
+  }
+
+  bool begin_field(caf::string_view name) override {
+    auto is_present = false;
+    return begin_field(name, is_present) && is_present;
+  }
+  bool begin_field(caf::string_view name, bool& is_present) override {
+    auto fields = open_.back().fields;
+    is_present = false;
+    for (std::string_view found; !is_present && read_bytes(fields, found) && read_bytes(fields, rest_);)
+      is_present = found == std::string_view{name.data(), name.size()};
+    if (!is_present)
+      rest_ = {};
+    return true;
+  }
+  bool begin_field(caf::string_view name, type_list types, std::size_t& index) override {
+    return begin_field(name) && read_alternative(types, index);
+  }
+  bool begin_field(caf::string_view name, bool& is_present, type_list types, std::size_t& index) override {
+    return begin_field(name, is_present) && (!is_present || read_alternative(types, index));
+  }
+  bool end_field() override { return rest_.empty(); }
+
+  bool begin_tuple(std::size_t size) override {
+    std::size_t stored = 0;
+    return read_size(rest_, stored) && stored == size;
+  }
+  bool end_tuple() override { return true; }
+  bool begin_sequence(std::size_t& size) override {
+    return ++depth_ <= struct_depth_max && read_size(rest_, size);
+  }
+  bool end_sequence() override {
+    --depth_;
+    return true;
+  }
+  bool begin_key_value_pair() override { return true; }
+  bool end_key_value_pair() override { return true; }
+
+  bool value(caf::byte& x) override {
+    std::uint8_t number = 0;
+    const auto ok = read_integer(number);
+    x = static_cast<caf::byte>(number);
+    return ok;
+  }
+  bool value(bool& x) override { return read_integer(x); }
+  bool value(std::int8_t& x) override { return read_integer(x); }
+  bool value(std::uint8_t& x) override { return read_integer(x); }
+  bool value(std::int16_t& x) override { return read_integer(x); }
+  bool value(std::uint16_t& x) override { return read_integer(x); }
+  bool value(std::int32_t& x) override { return read_integer(x); }
+  bool value(std::uint32_t& x) override { return read_integer(x); }
+  bool value(std::int64_t& x) override { return read_integer(x); }
+  bool value(std::uint64_t& x) override { return read_integer(x); }
+  bool value(float& x) override {
+    auto wide = 0.0;
+    const auto ok = value(wide);
+    x = static_cast<float>(wide);
+    return ok;
+  }
+  bool value(double& x) override {
+    std::uint64_t bits = 0;
+    if (rest_.size() < sizeof bits)
+      return false;
+    for (std::size_t i = 0; i < sizeof bits; ++i)
+      bits |= std::uint64_t{static_cast<std::uint8_t>(rest_[i])} << (8 * i);
+    rest_.remove_prefix(sizeof bits);
+    x = std::bit_cast<double>(bits);
+    return true;
+  }
+  bool value(long double&) override { return false; }
+  bool value(std::string& x) override {
+    std::string_view bytes;
+    const auto ok = read_bytes(rest_, bytes);
+    x = bytes;
+    return ok;
+  }
+  bool value(std::u16string& x) override { return read_characters(x); }
+  bool value(std::u32string& x) override { return read_characters(x); }
+  bool value(caf::span<caf::byte> x) override {
+    std::string_view bytes;
+    if (!read_bytes(rest_, bytes) || bytes.size() != x.size())
+      return false;
+    std::ranges::copy(bytes, reinterpret_cast<char*>(x.data()));
+    return true;
+  }
+
+private:
+  struct open_object {
+    std::string_view fields;
+    std::string_view after;
+  };
+
+  bool read_alternative(type_list types, std::size_t& index) {
+    std::uint64_t number = 0;
+    if (!read_varint(rest_, number) || number >= types.size())
+      return false;
+    index = number;
+    return true;
+  }
+
+  template <class Integer>
+  bool read_integer(Integer& x) {
+    if (rest_.empty())
+      return false;
+    const std::uint64_t first = static_cast<std::uint8_t>(rest_.front());
+    rest_.remove_prefix(1);
+    std::uint64_t high = 0;
+    if (first >= 0x80 && (!read_varint(rest_, high) || high >> 58 != 0))
+      return false;
+    const auto negative = (first & 1) != 0;
+    const auto magnitude = high << 6 | (first >> 1 & 0x3f);
+    if (magnitude > static_cast<std::uint64_t>(std::numeric_limits<Integer>::max()) ||
+        (negative && !std::is_signed_v<Integer>))
+      return false;
+    x = static_cast<Integer>(negative ? ~magnitude : magnitude);
+    return true;
+  }
+
+  template <class String>
+  bool read_characters(String& text) {
+    std::size_t size = 0;
+    if (!read_size(rest_, size))
+      return false;
+    text.resize(size);
+    return std::ranges::all_of(text, [&](auto& character) { return read_integer(character); });
+  }
+
+  std::string_view rest_;  ///< of the innermost field, or of the whole input
+  std::vector<open_object> open_;
+  std::size_t depth_ = 0;
+};
+
+}  // namespace
+
+bool decode_inspected(std::string_view bytes, bool (*load)(caf::deserializer&, void*), void* value) {
+  struct_reader reader{bytes};
+  return load(reader, value) && reader.at_end();
+}
+
+}  // namespace quorate::detail

@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The rows of one map or value of a replicated actor: the non-template part of quorate/state.hpp.
+#pragma once
+
+#include "runtime/framework/replicated/actor_definition.hpp"
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace quorate::detail {
+
+/// Maps encoded keys to encoded values. A row's key is the actor's name, a zero byte, the kind, the encoded
+/// name of the collection, and the encoded key. Reads skip the rows that handler_call::is_foreign names.
+class collection {
+public:
+  enum class kind : char { map = 'm', value = 'v' };
+  using entries = std::vector<std::pair<std::string, std::string>>;
+
+  collection(const handler_call& call, kind what, std::string_view name);
+  /// One of the call's entity. Its rows have 'e' and the encoded key of the message in front of the kind.
+  /// \pre the call has a key
+  [[nodiscard]] static collection of_entity(const handler_call& call, kind what, std::string_view name);
+  /// Erases all collections of the call's entity. \pre the call is a command, and has a key
+  static void clear_entity(const handler_call& call);
+  /// Returns the lowest key from `from` on for which the call's actor stores anything.
+  [[nodiscard]] static std::optional<std::string> first_entity(const handler_call& call,
+                                                               std::string_view from);
+
+  /// What the rows of one of an actor's own collections begin with, and what those of all its entities do.
+  [[nodiscard]] static std::string prefix_of(std::string_view actor, kind what, std::string_view name);
+  [[nodiscard]] static std::string entities_of(std::string_view actor);
+
+  [[nodiscard]] std::optional<std::string> get(std::string_view key) const;
+  /// Returns up to `limit` entries whose keys start with `prefix` and lie in [from, to).
+  [[nodiscard]] entries scan(std::string_view prefix, std::string_view from,
+                             const std::optional<std::string>& to, std::size_t limit, bool reverse) const;
+
+  /// \pre the call is a command
+  void put(std::string_view key, std::string value) const;
+  void erase(std::string_view key) const;
+  void erase_range(std::string_view from, const std::optional<std::string>& to) const;
+
+  /// Throws a std::runtime_error which says that the stored data does not have the requested type.
+  [[noreturn]] void throw_wrong_type() const;
+
+private:
+  [[nodiscard]] std::string row(std::string_view key) const;
+
+  const handler_call* call_;
+  std::string prefix_;
+  std::size_t name_at_;  ///< in `prefix_`
+};
+
+}  // namespace quorate::detail

@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Finds the message type in a client's request, for grants that name messages.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "runtime/framework/replicated/actor_request.hpp"
+
+namespace quorate {
+
+/// Returns the full name of the message in the body of a command, sequenced command, query or call of a pool. The
+/// result points into `body`, and is empty if that is not for an actor.
+[[nodiscard]] inline std::string_view requested_message(std::string_view body) {
+  if (body.starts_with(static_cast<char>(sequence_service)) && body.size() > sequence_header_bytes)
+    body.remove_prefix(sequence_header_bytes);
+  if (!body.starts_with(static_cast<char>(actor_service)))
+    return {};
+  const auto envelope = parse_envelope(body.substr(1));
+  return envelope ? envelope->message_name : std::string_view{};
+}
+
+}  // namespace quorate

@@ -1,0 +1,218 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/framework/workflows/run_progress.hpp"
+
+#include "actors/wording.hpp"
+
+#include <algorithm>
+
+namespace quorate {
+
+namespace {
+
+constexpr std::string_view run_timer = "run";
+constexpr std::chrono::milliseconds default_retention = std::chrono::days{7};
+
+}  // namespace
+
+bool awaits_retry(const workflow_wire::Run& run, const workflow_wire::Step& step) {
+  return run.status() == workflow_wire::STOPPED && step.kind() != workflow_wire::Step::PERFORM &&
+         std::ranges::any_of(step.items(), &workflow_wire::Step::Item::has_again_ms);
+}
+
+void run_progress::advance(const std::optional<std::string>& refused) {
+  end_step_if_due();
+  if (refused)
+    stop(*refused);
+  go_on();
+  set_timer();
+}
+
+void run_progress::begin_journal(std::string input) {
+  store_.begin_journal(std::move(input));
+  run_.set_id(effects_.random().next() | 1U);
+  run_.set_version(call_.version);
+  run_.set_restarted_ms(now_ms_);
+  ENSURE(!run_.cancel_requested(), "a cancelled run begins again");
+}
+
+void run_progress::end_step_if_due() {
+  auto* step = store_.open_step();
+  if (step == nullptr)
+    return;
+  if (run_.cancel_requested() && !run_.cancel_delivered() && is_interruptible(*step)) {
+    step->set_cancelled(true);
+    run_.set_cancel_delivered(true);
+  }
+  if (step->cancelled() || (step->due_ms() != 0 && step->due_ms() <= now_ms_ && !awaits_retry(run_, *step)))
+    store_.end_step(now_ms_);
+}
+
+std::optional<std::uint64_t> run_progress::replay_due_ms() {
+  if (run_.status() != workflow_wire::RUNNING)
+    return std::nullopt;
+  const auto* step = store_.open_step();
+  if (step == nullptr)
+    return now_ms_;
+  std::optional<std::uint64_t> due_ms;
+  for (const auto& item : step->items())
+    if (item.has_again_ms())
+      due_ms = std::min(item.again_ms(), due_ms.value_or(UINT64_MAX));
+  return due_ms;
+}
+
+void run_progress::go_on() {
+  // While the group is paused, the timer waits, and so no release of the function runs.
+  if (replay_due_ms().value_or(UINT64_MAX) > now_ms_ || effects_.is_paused())
+    return;
+  auto replayed = replay_run(flow_, call_.key.value(), store_, now_ms_);
+  if (replayed.how == replay_result::ending::thrown)
+    handle_exception(replayed);
+  else if (replayed.how == replay_result::ending::stopped)
+    stop(replayed.text);
+  else if (replayed.how == replay_result::ending::rejected && is_new_)
+    throw rejection{replayed.text};
+  else
+    apply(std::move(replayed));
+}
+
+void run_progress::handle_exception(const replay_result& replayed) {
+  if (effects_.is_for_client() && is_new_)
+    std::rethrow_exception(replayed.exception);
+  // Only timers and messages reach the log, so after a client's command the run's timer meets the exception again.
+  // An operator who retries must learn the result at once.
+  if (effects_.is_for_client() && !was_stopped_)
+    return;
+  effects_.log("a run of the workflow " + quoted(call_.actor) +
+               " has stopped at an exception: " + replayed.text);
+  // Builds may word an exception differently, so its text must not enter the state.
+  stop("The workflow threw an exception, whose text is in the nodes' logs.");
+}
+
+void run_progress::apply(replay_result replayed) {
+  has_replayed_ = true;
+  for (auto& effect : replayed.effects) {
+    if (auto* open = store_.open_step()) {
+      auto& item = *open->mutable_items(static_cast<int>(effect.ticket.item()));
+      item.clear_again_ms();
+      item.set_digest(effect.ticket.digest());
+    }
+    carry_out(std::move(effect));
+  }
+  effects_.reset_limits();  // the run's timer and its last event are no steps
+  for (const auto& [number, taken] : replayed.signals)
+    store_.erase_signal(number, taken);
+  for (auto& step : replayed.steps) {
+    run_.set_cancel_delivered(run_.cancel_delivered() || step.cancelled());
+    store_.add_step(std::move(step));
+  }
+  run_.set_note(std::move(replayed.note));
+  run_.set_retention_ms(replayed.retention_ms);
+  ENSURE((store_.open_step() != nullptr) == (replayed.how == replay_result::ending::waits),
+         "a run waits without an open step, or ends with one");
+  switch (replayed.how) {
+  case replay_result::ending::returned:
+    return end(workflow_wire::COMPLETED, std::move(replayed.text));
+  case replay_result::ending::rejected:
+    return end(workflow_wire::FAILED, std::move(replayed.text));
+  case replay_result::ending::cancelled:
+    return end(workflow_wire::CANCELLED, std::move(replayed.text));
+  case replay_result::ending::restarted:
+    run_.set_restarts(run_.restarts() + 1);
+    return begin_journal(std::move(replayed.text));
+  default:
+    return;
+  }
+}
+
+void run_progress::carry_out(step_effect effect) {
+  effect.message.actor = effect.target;
+  if (effect.kind == step_kind::send)
+    return effects_.send(call_, std::move(effect.message));
+  if (effect.kind == step_kind::publish)
+    return effects_.publish(call_, std::move(effect.message));
+  if (effect.kind == step_kind::perform) {
+    effect_wire::Task task;
+    *task.mutable_ticket() = std::move(effect.ticket);
+    task.set_result_type(std::move(effect.result_type));
+    return effects_.publish(call_, std::move(effect.message), std::move(task));
+  }
+  effect_wire::Ask how;
+  *how.mutable_ticket() = std::move(effect.ticket);
+  how.set_awaits_end(effect.kind == step_kind::call);
+  effects_.ask(call_, std::move(effect.message), std::move(how));
+}
+
+void run_progress::stop(const std::string& reason) {
+  // The client can act on the error, so nothing has to be kept.
+  if (is_new_ && effects_.is_for_client())
+    throw rejection{reason};
+  if (run_.status() != workflow_wire::RUNNING)
+    return;
+  run_.set_status(workflow_wire::STOPPED);
+  run_.set_reason(reason.substr(0, limits::run_text_bytes_max));
+}
+
+void run_progress::end(workflow_wire::Status how, std::string text) {
+  run_.set_status(how);
+  run_.set_ended_ms(now_ms_);
+  run_.clear_reason();
+  workflow_wire::Ended event;
+  event.set_status(how);
+  if (how == workflow_wire::COMPLETED) {
+    event.set_result(text);
+    event.set_result_type(flow_.result_type);
+    run_.set_result(std::move(text));
+    run_.set_result_type(flow_.result_type);
+  } else {
+    event.set_reason(text);
+    run_.set_reason(std::move(text));
+  }
+  effects_.publish(call_, {std::string{workflow_messages::ended}, event.SerializeAsString()});
+  for (auto& waiter : *run_.mutable_waiters())
+    answer_waiter(std::move(waiter));
+  run_.clear_waiters();
+}
+
+void run_progress::answer_waiter(effect_wire::Letter letter) {
+  const auto ticket = effect_rows::parse<effect_wire::Answer>(letter.body()).ticket();
+  if (run_.status() == workflow_wire::COMPLETED)
+    set_answer(letter, ticket, effect_wire::Outcome::OK, run_.result());
+  else if (run_.status() == workflow_wire::FAILED)
+    set_answer(letter, ticket, effect_wire::Outcome::REJECTED, run_.reason());
+  else
+    set_answer(letter, ticket, effect_wire::Outcome::REJECTED,
+               std::string{run_.status() == workflow_wire::CANCELLED ? "cancelled" : "terminated"} +
+                   (run_.reason().empty() ? "" : ": " + run_.reason()));
+  effects_.post(std::move(letter));
+}
+
+void run_progress::set_timer() {
+  auto due_ms = replay_due_ms().value_or(UINT64_MAX);
+  if (const auto* step = store_.open_step();
+      step != nullptr && step->due_ms() != 0 && !awaits_retry(run_, *step))
+    due_ms = std::min(due_ms, step->due_ms());
+  if (has_ended(run_))
+    due_ms =
+        run_.ended_ms() + (run_.retention_ms() != 0 ? run_.retention_ms()
+                                                    : static_cast<std::uint64_t>(default_retention.count()));
+  const auto wake_ms = due_ms == UINT64_MAX ? 0 : due_ms;
+  // An earlier timer stays, and sets the next one when it is due. A run that waits in a loop then rarely changes its timer.
+  // That of an ended run erases it, and so must be exact.
+  const auto wakes_earlier = !has_ended(run_) && now_ms_ < run_.wake_ms() && run_.wake_ms() < wake_ms;
+  if (wake_ms == run_.wake_ms() || wakes_earlier)
+    return;
+  run_.set_wake_ms(wake_ms);
+  if (wake_ms == 0)
+    effects_.cancel(call_, run_timer);
+  else
+    effects_.schedule(call_, run_timer, static_cast<std::int64_t>(wake_ms),
+                      {std::string{workflow_messages::wake}, {}});
+}
+
+void run_progress::cancel_timer() {
+  if (run_.wake_ms() != 0)
+    effects_.cancel(call_, run_timer);
+  run_.clear_wake_ms();
+}
+
+}  // namespace quorate

@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Advances a run after a message: by its timeout, by a replay, and to its end.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "runtime/framework/host/command_effects.hpp"
+#include "runtime/framework/workflows/run_replay.hpp"
+
+namespace quorate {
+
+/// Whether the step's timeout waits, because one of its questions has met a bug and is asked again by a retry.
+[[nodiscard]] bool awaits_retry(const workflow_wire::Run& run, const workflow_wire::Step& step);
+
+/// Lives for one turn. Invariant: a run that can go on has a timer.
+class run_progress {
+public:
+  /// \pre the turn has not changed `store` yet
+  run_progress(const workflow_definition& flow, const handler_call& call, command_effects& effects,
+               run_store& store)
+      : flow_(flow), call_(call), effects_(effects), store_(store) {}
+
+  /// Replays the run if it can go on, and sets its only timer. With `refused`, it stops the run for that reason instead.
+  void advance(const std::optional<std::string>& refused);
+  void begin_journal(std::string input);
+  void stop(const std::string& reason);
+  void end(workflow_wire::Status how, std::string text);
+  void answer_waiter(effect_wire::Letter letter);
+  void cancel_timer();
+
+  [[nodiscard]] bool is_new() const { return is_new_; }
+  /// If so, a `rejection` has come from one of the replay's effects.
+  [[nodiscard]] bool has_replayed() const { return has_replayed_; }
+
+private:
+  void end_step_if_due();
+  /// The time from which a replay would make progress.
+  [[nodiscard]] std::optional<std::uint64_t> replay_due_ms();
+  void go_on();
+  void apply(replay_result replayed);
+  void carry_out(step_effect effect);
+  void handle_exception(const replay_result& replayed);
+  void set_timer();
+
+  const workflow_definition& flow_;
+  const handler_call& call_;
+  command_effects& effects_;
+  run_store& store_;
+  workflow_wire::Run& run_ = store_.run();
+  std::uint64_t now_ms_ = static_cast<std::uint64_t>(effects_.now_ms());
+  bool is_new_ = !store_.exists();
+  bool was_stopped_ = run_.status() == workflow_wire::STOPPED;  ///< then only a retry replays it
+  bool has_replayed_ = false;
+};
+
+}  // namespace quorate

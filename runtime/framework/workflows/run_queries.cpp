@@ -1,0 +1,145 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/framework/workflows/run_queries.hpp"
+
+#include "runtime/framework/effects/effect_tables.hpp"
+
+#include <algorithm>
+
+namespace quorate {
+
+namespace {
+
+constexpr std::size_t examined_runs_max = 4'096;
+constexpr std::uint64_t replayed_bytes_max = std::uint64_t{32} << 20;
+
+/// Returns why this program cannot continue the run, or an empty text.
+std::string replay_problem(const workflow_definition& flow, std::string_view key, const run_store& stored,
+                           std::int64_t now_ms) {
+  if (has_ended(stored.run()))
+    return {};
+  auto replayed = replay_run(flow, key, stored, static_cast<std::uint64_t>(now_ms));
+  if (replayed.how == replay_result::ending::thrown)
+    return "The workflow throws an exception: " + replayed.text.substr(0, limits::run_text_bytes_max);
+  return replayed.how == replay_result::ending::stopped ? std::move(replayed.text) : std::string{};
+}
+
+class run_lister {
+public:
+  run_lister(const workflow_definition& flow, const handler_call& call, const workflow_wire::List& wanted)
+      : flow_(flow), call_(call), wanted_(wanted), now_ms_(effects_of(call).now_ms()),
+        limit_(std::clamp(wanted.limit(), 1U, limits::listed_runs_max)) {}
+
+  [[nodiscard]] workflow_wire::Listing list() && {
+    auto from = wanted_.from();
+    if (wanted_.ranges().empty())
+      add_range(from, {});
+    for (const auto& range : wanted_.ranges()) {
+      from = std::max(from, range.from());
+      if (!page_.has_next())
+        add_range(from, range.to());
+    }
+    return std::move(page_);
+  }
+
+private:
+  [[nodiscard]] std::optional<std::string> first_key(const std::string& from) const {
+    if (wanted_.statuses_size() != 1 || wanted_.statuses(0) != workflow_wire::STOPPED)
+      return detail::collection::first_entity(call_, from);
+    auto found = run_store::stopped_index(call_).scan({}, from, {}, 1, false);
+    return found.empty() ? std::nullopt : std::optional{std::move(found.front().first)};
+  }
+
+  /// Moves `from` past the keys that it has examined.
+  void add_range(std::string& from, const std::string& to) {
+    for (auto key = first_key(from); key && (to.empty() || *key < to); key = first_key(from)) {
+      if (static_cast<std::uint32_t>(page_.runs_size()) == limit_ || examined_++ == examined_runs_max ||
+          bytes_ > replayed_bytes_max)
+        return page_.set_next(*key);
+      examine(*key);
+      from = *key + '\0';
+    }
+  }
+
+  void examine(const std::string& key) {
+    auto of_run = call_;
+    of_run.key = key;
+    run_store stored{of_run};
+    if (!stored.exists() ||
+        (!wanted_.statuses().empty() && std::ranges::count(wanted_.statuses(), stored.run().status()) == 0))
+      return;
+    std::string problem;
+    if (wanted_.check()) {
+      bytes_ += stored.run().bytes();
+      problem = replay_problem(flow_, key, stored, now_ms_);
+      if (problem.empty())
+        return;
+    }
+    auto& report = *page_.add_runs() = report_of(key, std::move(stored.run()), now_ms_);
+    report.set_problem(std::move(problem));
+  }
+
+  const workflow_definition& flow_;
+  const handler_call& call_;
+  const workflow_wire::List& wanted_;
+  std::int64_t now_ms_;
+  std::uint32_t limit_;
+  std::size_t examined_ = 0;
+  std::uint64_t bytes_ = 0;
+  workflow_wire::Listing page_;
+};
+
+}  // namespace
+
+workflow_wire::Report report_of(std::string_view key, workflow_wire::Run run, std::int64_t now_ms) {
+  workflow_wire::Report report;
+  report.set_key(std::string{key});
+  report.set_now_ms(static_cast<std::uint64_t>(now_ms));
+  if (run.id() == 0)
+    return report;
+  if (const auto& steps = run.tail().steps(); !steps.empty() && steps.rbegin()->ended_ms() == 0) {
+    auto& open = *report.mutable_open() = *steps.rbegin();
+    report.set_open_items(static_cast<std::uint32_t>(
+        std::ranges::count(open.items(), false, &workflow_wire::Step::Item::done)));
+    open.clear_items();
+  }
+  run.clear_tail();
+  run.clear_waiters();
+  run.clear_result();
+  // A user who may only write gets a report too. The ID is the seed of the run's random numbers.
+  run.clear_id();
+  run.clear_caller();
+  run.clear_bytes();
+  run.clear_signal_bytes();
+  *report.mutable_run() = std::move(run);
+  return report;
+}
+
+workflow_wire::Report show_stored_run(const workflow_definition& flow, const handler_call& call,
+                                      const workflow_wire::Show& wanted) {
+  if (!call.key)
+    throw rejection{"A message for a workflow needs the key of its run."};
+  const run_store stored{call};
+  auto report = report_of(*call.key, stored.run(), effects_of(call).now_ms());
+  report.set_event_last(read_effects_head(call.rows).event_last());
+  report.set_shard(call.shard);
+  if (!stored.exists())
+    return report;
+  report.mutable_run()->set_result(stored.run().result());
+  report.set_input_type(flow.input_type);
+  if (wanted.with_steps()) {
+    for (const auto& page : stored.read_pages())
+      report.mutable_journal()->MergeFrom(page);
+    report.mutable_journal()->MergeFrom(stored.run().tail());
+  }
+  return report;
+}
+
+workflow_wire::Listing list_stored_runs(const workflow_definition& flow, const handler_call& call,
+                                        const workflow_wire::List& wanted) {
+  // The permissions were checked for that key alone.
+  if (call.key)
+    throw rejection{"A list of runs has no key."};
+  return run_lister{flow, call, wanted}.list();
+}
+
+}  // namespace quorate

@@ -1,0 +1,358 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/framework/workflows/run_replay.hpp"
+
+#include "actors/ensure.hpp"
+#include "actors/hash.hpp"
+#include "actors/limits.hpp"
+#include "actors/wording.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cmath>
+#include <csetjmp>
+
+namespace quorate {
+
+namespace {
+
+using workflow_wire::Step;
+using ending = replay_result::ending;
+
+static_assert(static_cast<int>(step_kind::call) == Step::CALL &&
+              static_cast<int>(step_kind::ask) == Step::ASK);
+
+/// Leaves the user's function.
+struct flow_interrupt {};
+
+/// A function that has caught so many of them is in a loop.
+constexpr int caught_interrupts_max = 1'000;
+constexpr std::size_t shown_keys_max = 8;
+
+/// The limit is far beyond that of timers, and safe to convert. NaN becomes it too.
+std::uint64_t whole_ms(double time_ms) {
+  constexpr double never_ms = 1e18;
+  return static_cast<std::uint64_t>(std::ceil(std::max(0.0, std::min(never_ms, time_ms))));
+}
+
+Step step_for(const step_request& wanted) {
+  Step step;
+  step.set_kind(static_cast<Step::Kind>(wanted.kind));
+  if (!wanted.target.empty())
+    step.set_target(std::string{wanted.target});
+  step.mutable_types()->Assign(wanted.types.begin(), wanted.types.end());
+  step.set_count(static_cast<std::uint32_t>(std::min<std::size_t>(wanted.count, UINT32_MAX)));
+  return step;
+}
+
+bool repeats(const step_request& wanted, const Step& recorded) {
+  return static_cast<int>(wanted.kind) == recorded.kind() && wanted.target == recorded.target() &&
+         wanted.count == recorded.count() && std::ranges::equal(wanted.types, recorded.types());
+}
+
+class replayer final : public flow_steps {
+public:
+  replayer(const workflow_definition& flow, std::string_view key, const run_store& stored,
+           std::uint64_t now_ms)
+      : flow_(flow), key_(key), run_(stored.run()), pages_(stored.read_pages()),
+        signals_(stored.read_signals()), now_ms_(now_ms), reached_ms_(run_.restarted_ms()),
+        caller_(&run_.caller()), random_(run_.id()), items_(run_.items()),
+        cancel_waits_(run_.cancel_requested() && !run_.cancel_delivered()) {
+    recorded_.reserve(run_.steps());
+    for (const auto& page : pages_)
+      for (const auto& step : page.steps())
+        recorded_.push_back(&step);
+    for (const auto& step : run_.tail().steps())
+      recorded_.push_back(&step);
+    ENSURE(recorded_.size() == run_.steps(), "a run miscounts its steps");
+  }
+
+  [[nodiscard]] replay_result run() && {
+    // See `interrupt`.
+    if (setjmp(way_out_) == 0)
+      call_function();
+    if (next_ < recorded_.size() && result_.how != ending::waits && result_.how != ending::stopped &&
+        result_.how != ending::thrown) {
+      result_.how = ending::stopped;
+      result_.text = recorded_text() + ", but this program ends before it.";
+    }
+    return std::move(result_);
+  }
+
+  std::vector<step_outcome> take(const step_request& wanted) override {
+    if (has_left_ && std::uncaught_exceptions() > uncaught_before_)
+      return std::vector<step_outcome>(wanted.count);  // in a destructor, which must not throw
+    if (has_left_)
+      leave(result_.how);
+    if (wanted.count == 0)
+      return {};
+    if (next_ >= recorded_.size())
+      return outcomes_of(begin(wanted));
+    const auto& step = *recorded_[next_];
+    if (!repeats(wanted, step))
+      stop(recorded_text() + ", but this program does " + describe_step(step_for(wanted)) + " there.");
+    if (step.ended_ms() != 0)
+      return outcomes_of(step);
+    produce_effects(wanted, step);
+    wait();
+  }
+
+  [[noreturn]] void restart(const std::string& type, std::string input) override {
+    if (type != flow_.input_type)
+      stop("restart_with needs the workflow's input, " + flow_.input_type + ", and has got " + type + ".");
+    if (input.size() > limits::run_bytes_max)
+      stop("The input of restart_with exceeds 1 MiB.");
+    if (run_.cancel_requested())
+      leave(ending::cancelled, run_.cancel_reason());
+    leave(ending::restarted, std::move(input));
+  }
+
+  [[noreturn]] void refuse_outcome() override {
+    stop("The result of step " + std::to_string(next_) +
+         " does not have the type that this program expects.");
+  }
+
+  void set_status(std::string_view text) override {
+    if (!has_left_)
+      result_.note = text.substr(0, limits::run_text_bytes_max);
+  }
+  void set_retention(double time_ms) override {
+    if (!has_left_)
+      result_.retention_ms = std::clamp<std::uint64_t>(
+          whole_ms(time_ms), 1, std::chrono::milliseconds{limits::timer_delay_max}.count());
+  }
+
+  [[nodiscard]] std::string_view key() const override { return key_; }
+  [[nodiscard]] std::uint32_t version() const override { return run_.version(); }
+  [[nodiscard]] std::int64_t now_ms() const override { return static_cast<std::int64_t>(reached_ms_); }
+  [[nodiscard]] prng& random() override { return random_; }
+  [[nodiscard]] caller_info caller() const override {
+    return {static_cast<caller_info::kind>(caller_->kind()), caller_->name(),
+            caller_->has_key() ? std::optional{caller_->key()} : std::nullopt};
+  }
+
+private:
+  void call_function() {
+    try {
+      auto result = flow_.run(pages_.empty() ? run_.tail().input() : pages_.front().input(), *this);
+      if (result.size() > limits::outcome_bytes_max)
+        end(ending::stopped, "The workflow's result exceeds 64 KiB.");
+      end(ending::returned, std::move(result));
+    } catch (const flow_interrupt&) {
+      ENSURE(has_left_, "a step of another run has interrupted this one");
+    } catch (const cancelled& e) {
+      end(ending::cancelled, e.reason.substr(0, limits::run_text_bytes_max));
+    } catch (const rejection& e) {
+      end(ending::rejected, std::string{std::string_view{e.what()}.substr(0, limits::run_text_bytes_max)});
+    } catch (...) {
+      end_with_exception();
+    }
+    if (lacks_memory_)
+      throw std::bad_alloc{};
+  }
+
+  /// Only the first call counts.
+  void end(ending how, std::string text = {}) {
+    if (std::exchange(has_left_, true))
+      return;
+    result_.how = how;
+    result_.text = std::move(text);
+  }
+
+  /// \pre an exception is being handled
+  void end_with_exception() {
+    if (!has_left_)
+      result_.exception = std::current_exception();
+    try {
+      throw;
+    } catch (const std::bad_alloc&) {
+      // Another replica may have enough, so this must not decide anything.
+      lacks_memory_ = true;
+      end(ending::thrown);
+    } catch (const std::exception& e) {
+      end(ending::thrown, e.what());
+    } catch (...) {
+      end(ending::thrown, "an object that is not a std::exception");
+    }
+  }
+
+  [[noreturn]] void leave(ending how, std::string text = {}) {
+    end(how, std::move(text));
+    interrupt();
+  }
+
+  /// Like `leave`, but without a string to destroy: each destructor on the way restarts the unwinder.
+  [[noreturn, gnu::always_inline]] void wait() {
+    end(ending::waits);
+    interrupt();
+  }
+
+  [[noreturn, gnu::always_inline]] void interrupt() {
+    if (++interrupts_ <= caught_interrupts_max)
+      throw flow_interrupt{};
+    // A loop around `catch (...)` would block every replica for ever. The jump leaks the function's variables instead.
+    result_.how = ending::stopped;
+    result_.text = "The workflow catches the exception of a waiting step in a loop. Do not use catch (...).";
+    std::longjmp(way_out_, 1);
+  }
+
+  [[noreturn]] void stop(std::string why) { leave(ending::stopped, std::move(why)); }
+
+  [[nodiscard]] std::string recorded_text() const {
+    return "Step " + std::to_string(next_ + 1) + " was " + describe_step(*recorded_[next_]);
+  }
+
+  std::vector<step_outcome> outcomes_of(const Step& step) {
+    ++next_;
+    if (step.kind() != Step::SEND && step.kind() != Step::PUBLISH)
+      reached_ms_ = std::max(reached_ms_, step.ended_ms());
+    if (step.has_caller())
+      caller_ = &step.caller();
+    if (step.cancelled())
+      throw cancelled{run_.cancel_reason()};
+    std::vector<step_outcome> outcomes;
+    outcomes.reserve(static_cast<std::size_t>(step.outcomes_size()));
+    for (const auto& one : step.outcomes())
+      outcomes.push_back({one.kind() == effect_wire::Outcome::OK,
+                          one.kind() == effect_wire::Outcome::TIMED_OUT, one.type(), one.body()});
+    return outcomes;
+  }
+
+  /// Returns the new step if it has ended at once.
+  const Step& begin(const step_request& wanted) {
+    check(wanted);
+    auto& step = result_.steps.emplace_back(step_for(wanted));
+    items_ += wanted.count;
+    step.set_began_ms(now_ms_);
+    step.set_ended_ms(now_ms_);
+    if (cancel_waits_ && is_interruptible(step)) {
+      cancel_waits_ = false;
+      step.set_cancelled(true);
+      return step;
+    }
+    if (step.kind() == Step::SEND || step.kind() == Step::PUBLISH) {
+      produce_effect(wanted, 0, 0);
+      return step;
+    }
+    if (step.kind() == Step::RECEIVE && take_signal(step))
+      return step;
+    step.clear_ended_ms();
+    if (wanted.timeout_ms)
+      step.set_due_ms(std::max(now_ms_, (wanted.is_absolute ? 0 : now_ms_) + whole_ms(*wanted.timeout_ms)));
+    if (!wanted.result_type.empty())
+      step.set_result_type(wanted.result_type);
+    step.set_attempts_max(wanted.attempts_max);
+    step.set_pause_ms(whole_ms(wanted.pause_ms));
+    for (std::size_t item = 0; item < wanted.count; ++item) {
+      if (wanted.encode)
+        produce_effect(wanted, item, 0);
+      step.add_items()->set_digest(wanted.encode ? result_.effects.back().ticket.digest() : 0);
+      if (step.kind() == Step::CALL && item < shown_keys_max)
+        step.add_keys(shortened(result_.effects.back().message.key.value_or("")));
+    }
+    wait();
+  }
+
+  void check(const step_request& wanted) {
+    if (wanted.count > limits::run_steps_max - items_ || run_.bytes() > limits::run_bytes_max)
+      stop("A run may have 1,000 steps, and 1 MiB of input and results. Call restart_with before this step.");
+    if (wanted.kind == step_kind::perform && wanted.attempts_max == 0)
+      stop("task_options::attempts_max must be at least 1.");
+    for (const auto& type : wanted.types)
+      if (wanted.kind == step_kind::receive && std::ranges::count(flow_.signal_types, type) == 0)
+        stop("The workflow receives " + type + ", which its class does not list in `signals`.");
+  }
+
+  bool take_signal(Step& step) {
+    const auto found = std::ranges::find_if(
+        signals_, [&](const auto& one) { return std::ranges::count(step.types(), one.second.type()) > 0; });
+    if (found == signals_.end())
+      return false;
+    auto& outcome = *step.add_outcomes();
+    outcome.set_type(found->second.type());
+    outcome.set_body(found->second.body());
+    *step.mutable_caller() = found->second.caller();
+    result_.signals.insert(signals_.extract(found));
+    return true;
+  }
+
+  void produce_effects(const step_request& wanted, const Step& open) {
+    for (std::size_t item = 0; const auto& state : open.items()) {
+      if (state.has_again_ms() && state.again_ms() <= now_ms_)
+        produce_effect(wanted, item, state.attempt());
+      ++item;
+    }
+  }
+
+  void produce_effect(const step_request& wanted, std::size_t item, std::uint32_t attempt) {
+    auto& effect = result_.effects.emplace_back();
+    try {
+      effect.message = wanted.encode(item);
+    } catch (...) {
+      // A replay does not encode, so the function must not see this exception.
+      end_with_exception();
+    }
+    if (has_left_)
+      leave(result_.how);
+    effect.message.actor = {};
+    effect.kind = wanted.kind;
+    effect.target = wanted.target;
+    effect.result_type = wanted.result_type;
+    effect.ticket.set_run(run_.id());
+    effect.ticket.set_step(static_cast<std::uint32_t>(next_));
+    effect.ticket.set_item(static_cast<std::uint32_t>(item));
+    effect.ticket.set_attempt(attempt);
+    effect.ticket.set_digest(static_cast<std::uint32_t>(
+        hash_bytes(hash_bytes(hash_bytes(0, effect.target), effect.message.type), effect.message.body)));
+  }
+
+  const workflow_definition& flow_;
+  std::string_view key_;
+  const workflow_wire::Run& run_;
+  std::vector<workflow_wire::Page> pages_;
+  std::map<std::uint64_t, workflow_wire::Signal> signals_;
+  std::vector<const Step*> recorded_;
+  std::uint64_t now_ms_;
+
+  std::size_t next_ = 0;      ///< the number of steps that the function has passed
+  std::uint64_t reached_ms_;  ///< when the last of them that can wait has ended
+  const workflow_wire::Caller* caller_;
+  prng random_;
+  std::size_t items_;
+  bool cancel_waits_;
+
+  replay_result result_;
+  bool has_left_ = false;  ///< `result_` is decided
+  bool lacks_memory_ = false;
+  int interrupts_ = 0;
+  int uncaught_before_ = std::uncaught_exceptions();
+  std::jmp_buf way_out_{};
+};
+
+}  // namespace
+
+replay_result replay_run(const workflow_definition& flow, std::string_view key, const run_store& stored,
+                         std::uint64_t now_ms) {
+  ENSURE(stored.exists() && !has_ended(stored.run()), "only an unfinished run can be replayed");
+  return replayer{flow, key, stored, now_ms}.run();
+}
+
+bool is_interruptible(const Step& step) {
+  return step.kind() != Step::ASK && step.kind() != Step::SEND && step.kind() != Step::PUBLISH;
+}
+
+std::string describe_step(const Step& step) {
+  constexpr std::array<std::string_view, Step::Kind_ARRAYSIZE> names{"ask",  "receive", "perform", "sleep",
+                                                                     "send", "publish", "call"};
+  std::string text{names.at(static_cast<std::size_t>(step.kind()))};
+  if (!step.target().empty())
+    text += ' ' + quorate::quoted(step.target().substr(0, limits::actor_name_bytes_max));
+  for (const auto* separator = " "; const auto& type : step.types())
+    text.append(std::exchange(separator, " or ")).append(type);
+  if (step.count() != 1)
+    text += " (" + std::to_string(step.count()) + " times)";
+  for (const auto* separator = " for "; const auto& key : step.keys())
+    text.append(std::exchange(separator, ", ")).append('"' + key + '"');
+  return step.keys().empty() || step.count() <= shown_keys_max ? text : text + ", ...";
+}
+
+}  // namespace quorate

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Calls a workflow's function against the journal of a run.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "runtime/framework/workflows/run_store.hpp"
+#include "runtime/framework/workflows/workflow_definition.hpp"
+
+#include <deque>
+#include <exception>
+
+namespace quorate {
+
+/// A message or an event that a step has produced.
+struct step_effect {
+  step_kind kind = step_kind::ask;
+  std::string target;
+  outgoing_message message;  ///< without `actor`
+  effect_wire::Ticket ticket;
+  std::string result_type;
+};
+
+/// Unless it has `stopped` or `thrown`, the run's next state follows from this.
+struct replay_result {
+  enum class ending : std::uint8_t { waits, returned, rejected, cancelled, restarted, stopped, thrown };
+
+  ending how = ending::waits;
+  std::string
+      text;  ///< the result, the next input or the reason. That of an exception may differ between builds.
+  std::exception_ptr exception;
+  std::deque<workflow_wire::Step> steps;  ///< new ones; the last is open if the run waits
+  std::vector<step_effect> effects;       ///< of these, or the due items of the step that was open
+  std::map<std::uint64_t, workflow_wire::Signal> signals;  ///< that the new steps have taken
+  std::string note;
+  std::uint64_t retention_ms = 0;  ///< 0: the default
+};
+
+/// Writes nothing, and reads all rows before the user's code runs, so that this code cannot catch a failure of the store.
+/// Invariant: the run goes on only if the function has repeated every recorded step.
+[[nodiscard]] replay_result replay_run(const workflow_definition& flow, std::string_view key,
+                                       const run_store& stored, std::uint64_t now_ms);
+
+/// Whether a cancellation ends such a step. It waits for a question, whose effect the run must know in order to undo it.
+[[nodiscard]] bool is_interruptible(const workflow_wire::Step& step);
+
+/// Returns a text such as `ask "stock" Take`.
+[[nodiscard]] std::string describe_step(const workflow_wire::Step& step);
+
+}  // namespace quorate

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Records one message for a run.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "runtime/framework/workflows/run_progress.hpp"
+
+namespace quorate {
+
+/// A turn first records its message, and then has `run_progress` advance the run.
+/// Invariants: the message is recorded whatever the workflow's function does. The steps and effects of a replay are stored
+/// together or not at all. Each question and task has at most one outcome.
+class run_turn {
+public:
+  /// Calls `record`, and completes the turn unless that returns false. `record` may be called a second time, after all
+  /// writes were undone. Returns the run as it is afterwards.
+  static workflow_wire::Run execute(const workflow_definition& flow, const handler_call& call,
+                                    const std::function<bool(run_turn&)>& record);
+
+  // Each of these records a message, and returns whether the run has to be saved. They throw `rejection`.
+  [[nodiscard]] bool start();
+  [[nodiscard]] bool signal(const std::string& type);
+  [[nodiscard]] bool answer(const effect_wire::Answer& given, bool from_worker);
+  [[nodiscard]] bool wake();
+  [[nodiscard]] bool cancel(const workflow_wire::Control& request);
+  [[nodiscard]] bool retry(const workflow_wire::Control& request);
+  [[nodiscard]] bool terminate(const workflow_wire::Control& request);
+
+  [[nodiscard]] bool is_new() const { return progress_.is_new(); }
+
+private:
+  run_turn(const workflow_definition& flow, const handler_call& call, command_effects& effects);
+
+  void require_run() const;
+  /// Returns whether the step has given up the item.
+  [[nodiscard]] bool count_failure(workflow_wire::Step& step, int item, const std::string& reason);
+
+  const handler_call& call_;
+  command_effects& effects_;
+  run_store store_;
+  workflow_wire::Run& run_;
+  std::uint64_t now_ms_;
+  run_progress progress_;
+};
+
+}  // namespace quorate

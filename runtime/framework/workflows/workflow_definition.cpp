@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/framework/workflows/workflow_definition.hpp"
+
+#include "runtime/framework/workflows/run_queries.hpp"
+#include "runtime/framework/workflows/run_turn.hpp"
+
+namespace quorate {
+
+namespace {
+
+enum class sent_by : std::uint8_t { client_command, client_query, cluster };
+
+/// `handle` takes the decoded Request and the call, and returns the encoded response.
+template <class Request, class Handle>
+message_handler& add_handler(replicated_actor& actor, std::string_view name, sent_by sender,
+                             const Handle& handle) {
+  auto& handler = actor.handlers.emplace_back();
+  handler.name = name;
+  handler.response_name = "struct";
+  handler.is_query = sender == sent_by::client_query;
+  handler.is_internal = sender == sent_by::cluster;
+  // The envelope has the key, and the message does not repeat it.
+  handler.key_of = [](std::string_view) { return std::optional<std::string>{}; };
+  handler.run = [handle](const handler_call& call) -> std::optional<std::string> {
+    Request request;
+    if (!request.ParseFromArray(call.message.data(), static_cast<int>(call.message.size())))
+      return std::nullopt;
+    return handle(request, call);
+  };
+  return handler;
+}
+
+}  // namespace
+
+bool start_run(const workflow_definition& flow, const handler_call& call) {
+  auto is_new = false;
+  run_turn::execute(flow, call, [&](run_turn& turn) {
+    const auto has_changed = turn.start();
+    is_new = turn.is_new();
+    return has_changed;
+  });
+  return is_new;
+}
+
+void signal_run(const workflow_definition& flow, const handler_call& call, const std::string& type) {
+  run_turn::execute(flow, call, [&](run_turn& turn) { return turn.signal(type); });
+}
+
+std::string run_ended_name() {
+  return std::string{workflow_messages::ended};
+}
+
+void add_workflow_handlers(replicated_actor& actor, const std::shared_ptr<const workflow_definition>& flow) {
+  using workflow_wire::Control;
+  namespace names = workflow_messages;
+  actor.workflow = flow;
+  actor.splits.push_back({std::string{stopped_runs_map}, detail::collection_split::method::by_key,
+                          detail::collection_split::key_form::raw});
+  const auto control = [flow](bool (run_turn::*record)(const Control&)) {
+    return [flow, record](const Control& request, const handler_call& call) {
+      auto run = run_turn::execute(*flow, call, [&](run_turn& turn) { return (turn.*record)(request); });
+      return report_of(call.key.value(), std::move(run), effects_of(call).now_ms()).SerializeAsString();
+    };
+  };
+  const auto always = [](std::string_view) { return true; };
+  add_handler<Control>(actor, names::cancel, sent_by::client_command, control(&run_turn::cancel))
+      .frees_space = always;
+  add_handler<Control>(actor, names::retry, sent_by::client_command, control(&run_turn::retry));
+  add_handler<Control>(actor, names::terminate, sent_by::client_command, control(&run_turn::terminate))
+      .frees_space = always;
+
+  const auto answer = [flow](bool from_worker) {
+    return [flow, from_worker](const effect_wire::Answer& given, const handler_call& call) {
+      run_turn::execute(*flow, call, [&](run_turn& turn) { return turn.answer(given, from_worker); });
+      return std::string{};
+    };
+  };
+  add_handler<effect_wire::Answer>(actor, names::task_done, sent_by::client_command, answer(true));
+  add_handler<effect_wire::Answer>(actor, names::answer, sent_by::cluster, answer(false));
+  add_handler<Control>(actor, names::wake, sent_by::cluster,
+                       [flow](const Control&, const handler_call& call) {
+                         run_turn::execute(*flow, call, &run_turn::wake);
+                         return std::string{};
+                       });
+
+  add_handler<workflow_wire::Show>(actor, names::show, sent_by::client_query,
+                                   [flow](const workflow_wire::Show& wanted, const handler_call& call) {
+                                     return show_stored_run(*flow, call, wanted).SerializeAsString();
+                                   });
+  add_handler<workflow_wire::List>(actor, names::list, sent_by::client_query,
+                                   [flow](const workflow_wire::List& wanted, const handler_call& call) {
+                                     return list_stored_runs(*flow, call, wanted).SerializeAsString();
+                                   });
+}
+
+}  // namespace quorate

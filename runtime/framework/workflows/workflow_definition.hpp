@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// A workflow without its C++ types: the non-template part of quorate/flow.hpp and quorate/workflow.hpp.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "runtime/framework/replicated/handler_effects.hpp"
+
+namespace quorate {
+
+/// The numbers are those of workflow_wire::Step::Kind.
+enum class step_kind : std::uint8_t { ask, receive, perform, sleep, send, publish, call };
+
+/// What a call of `flow` wants.
+struct step_request {
+  step_kind kind = step_kind::ask;
+  std::string_view target = {};
+  std::vector<std::string> types = {};
+  std::size_t count = 1;
+  /// Encodes one of its `count` messages. It is called only if that has to be sent.
+  std::function<outgoing_message(std::size_t item)> encode = {};
+  std::string result_type = {};
+  std::optional<double> timeout_ms = {};
+  bool is_absolute = false;  ///< `timeout_ms` counts from 1970
+  std::uint32_t attempts_max = 0;
+  double pause_ms = 0;
+};
+
+/// The views are valid until `run` ends.
+struct step_outcome {
+  bool succeeded = false;
+  bool timed_out = false;
+  std::string_view type;  ///< of a signal
+  std::string_view body;  ///< the encoded value, or the reason
+};
+
+/// One execution of a workflow's `run`. See `flow` for the functions. Those that leave `run` throw a private type.
+class flow_steps {
+public:
+  virtual ~flow_steps() = default;
+
+  /// Returns the outcomes of a step that has ended. Otherwise it begins the step if necessary, and leaves `run`.
+  virtual std::vector<step_outcome> take(const step_request& wanted) = 0;
+  [[noreturn]] virtual void restart(const std::string& type, std::string input) = 0;
+  /// Stops the run, because the last outcome cannot be decoded.
+  [[noreturn]] virtual void refuse_outcome() = 0;
+  virtual void set_status(std::string_view text) = 0;
+  virtual void set_retention(double time_ms) = 0;
+
+  [[nodiscard]] virtual std::string_view key() const = 0;
+  [[nodiscard]] virtual std::uint32_t version() const = 0;
+  [[nodiscard]] virtual std::int64_t now_ms() const = 0;
+  [[nodiscard]] virtual caller_info caller() const = 0;
+  [[nodiscard]] virtual prng& random() = 0;
+};
+
+/// Thrown by a step of a workflow that a client has cancelled. It does not derive from std::exception, so that only a
+/// handler which names it catches it.
+struct cancelled {
+  std::string reason;
+};
+
+struct workflow_definition {
+  std::string input_type;
+  std::string result_type;  ///< empty: void
+  std::vector<std::string> signal_types;
+  /// Calls the user's function, and returns its encoded result.
+  std::function<std::string(std::string_view input, flow_steps& steps)> run;
+};
+
+/// The handlers of the input and of a signal. The first returns whether the run is new.
+[[nodiscard]] bool start_run(const workflow_definition& flow, const handler_call& call);
+void signal_run(const workflow_definition& flow, const handler_call& call, const std::string& type);
+
+/// The type of the event that a run publishes at its end.
+[[nodiscard]] std::string run_ended_name();
+
+/// Gives the actor its `workflow`, and the handlers of runtime/framework/effects/workflow_requests.hpp.
+void add_workflow_handlers(replicated_actor& actor, const std::shared_ptr<const workflow_definition>& flow);
+
+}  // namespace quorate
