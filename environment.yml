@@ -1,4 +1,4 @@
-# Everything that samples/quickstart.sh and tests/run.sh need, for any Linux and without root. See docs/installing.md.
+# Everything that samples/quickstart.sh and tests/run.sh need, for any Linux and without root. See docs/operations/installing.md.
 name: quorate
 channels:
   - conda-forge

@@ -52,12 +52,12 @@ enum class errc : std::uint8_t {
   no_such_user,
   no_such_role,
   no_such_token,
-  // Keyspaces (docs/sharding.md):
+  // Keyspaces (docs/operations/sharding.md):
   cross_shard,       ///< the request needs more than one routing key or shard: not executed
   no_such_keyspace,  ///< it does not exist, or has been dropped: not executed
   keyspace_exists,   ///< with another number of shards or another machine
   too_few_nodes,     ///< for the keyspace's replicas
-  // Pools (docs/pools.md):
+  // Pools (docs/guides/pools.md):
   no_instance,  ///< none was reachable by the deadline: not executed
 };
 

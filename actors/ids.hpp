@@ -41,7 +41,7 @@ using cursor = strong<struct cursor_tag>;
 using disk_id = strong<struct disk_tag>;
 /// Counts the starts of a process on its disk; saved before the first message of each.
 using boot_id = strong<struct boot_tag>;
-/// A client session; see docs/architecture.md.
+/// A client session; see docs/internals/architecture.md.
 using session_id = strong<struct session_tag>;
 /// Number of a command within its session, 0, 1, 2, ….
 using sequence = strong<struct sequence_tag>;

@@ -31,7 +31,7 @@ template <class R>
 
 }  // namespace detail
 
-/// A role is a plain class: no clock, thread, file or randomness of its own (docs/architecture.md).
+/// A role is a plain class: no clock, thread, file or randomness of its own (docs/internals/architecture.md).
 ///   using out = outbox<messages it sends...>;
 ///   using handles = messages<messages it takes...>;
 ///   static constexpr role_kind kind;

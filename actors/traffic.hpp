@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The messages on a client's way in and out (docs/architecture.md). They stay inside a node, except where said.
+// The messages on a client's way in and out (docs/internals/architecture.md). They stay inside a node, except where said.
 #pragma once
 
 #include "actors/change_pointer.hpp"

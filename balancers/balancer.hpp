@@ -21,7 +21,7 @@ struct balancer_setup {
 /// full, and hands over. Outcomes go straight back to the edge, which tells what became of commands. A
 /// belief, never a fact: whether a command is executed, and how often, does not depend on anything here.
 /// Invariant: the edge hears of every command that was handed over where it went.
-/// Source: docs/balancing.md.
+/// Source: docs/operations/balancing.md.
 class balancer {
 public:
   using out = outbox<submission, handover, routed, route_mode, route_again, nodes_lost, balancer_stats>;

@@ -18,7 +18,7 @@ struct balancer_policy {
 };
 
 [[nodiscard]] std::span<const balancer_policy> all_balancers();
-/// Registers a policy, whose name and summary must stay valid. Call it at the start of `main`; see docs/plugins.md.
+/// Registers a policy, whose name and summary must stay valid. Call it at the start of `main`; see docs/internals/plugins.md.
 [[nodiscard]] status add_balancer(balancer_policy own);
 /// Null where there is none of that name.
 [[nodiscard]] const balancer_policy* find_balancer(std::string_view name);

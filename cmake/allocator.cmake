@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # quorate_fast_allocation(program): its memory comes from jemalloc, linked statically. What a busy node sends is allocated by one thread and freed by another,
-# which costs the C library's allocator a fifth of the node's time (docs/architecture.md). Sanitizers bring their own.
+# which costs the C library's allocator a fifth of the node's time (docs/internals/architecture.md). Sanitizers bring their own.
 
 # conda-forge's jemalloc replaces free but not aligned_alloc, so a node would crash when it frees such memory.
 function(quorate_check_allocator result library)

@@ -18,7 +18,7 @@ install(FILES "${PROJECT_SOURCE_DIR}/LICENSE" DESTINATION include/quorate)
 install(EXPORT quorate NAMESPACE quorate:: DESTINATION lib/cmake/quorate FILE quorate-targets.cmake)
 configure_package_config_file("${PROJECT_SOURCE_DIR}/cmake/quorate-config.cmake.in"
   "${PROJECT_BINARY_DIR}/quorate-config.cmake" INSTALL_DESTINATION lib/cmake/quorate)
-# A program works with every later release (docs/upgrading.md).
+# A program works with every later release (docs/operations/upgrading.md).
 write_basic_package_version_file("${PROJECT_BINARY_DIR}/quorate-config-version.cmake"
   COMPATIBILITY AnyNewerVersion)
 install(FILES "${PROJECT_BINARY_DIR}/quorate-config.cmake" "${PROJECT_BINARY_DIR}/quorate-config-version.cmake"

@@ -101,7 +101,7 @@ die() { say "$*"; exit 1; }
 
 die_naming_conda() {
   say "$*"
-  say "Or get all dependencies from conda-forge, without root (docs/installing.md), and then run this again:"
+  say "Or get all dependencies from conda-forge, without root (docs/operations/installing.md), and then run this again:"
   die "  conda env create -f environment.yml && conda activate quorate"
 }
 
@@ -125,7 +125,7 @@ Quorate needs Linux and the following, with development files. Versions are the 
   Optional:   jemalloc (faster nodes), npm (web console), wslay 1.1 (WebSockets on the etcd port), ccache,
               Python 3.9 (the quick start's workflows)
   For tests:  Google Benchmark 1.7, Python 3.11, iproute2, procps, etcdctl 3.4
-cmake/setup.sh builds CAF 0.18.7. See docs/installing.md, "Other systems".
+cmake/setup.sh builds CAF 0.18.7. See docs/operations/installing.md, "Other systems".
 TEXT
 }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The plug-in contract of a protocol; docs/protocols.md has it in prose.
+// The plug-in contract of a protocol; docs/internals/protocols.md has it in prose.
 #pragma once
 
 #include "actors/link_account.hpp"
@@ -31,7 +31,7 @@ struct protocol_context {
   /// The round trips to other nodes, and which of this node's long messages are on their way.
   std::shared_ptr<const link_account> account = std::make_shared<instant_links>();
 
-  /// A proposer numbers its batches from here on, so that no ID repeats in a later epoch (docs/protocols.md#batch-ids).
+  /// A proposer numbers its batches from here on, so that no ID repeats in a later epoch (docs/internals/protocols.md#batch-ids).
   [[nodiscard]] std::uint64_t batches_before() const { return epoch.value << 40; }
   [[nodiscard]] std::vector<node_id> ids() const {
     std::vector<node_id> out;

@@ -65,7 +65,7 @@ struct fast_forward {
   std::uint64_t generation = 0;
 };
 
-/// replica -> acceptor: everything up to `at` may be forgotten (docs/protocols.md).
+/// replica -> acceptor: everything up to `at` may be forgotten (docs/internals/protocols.md).
 struct forget {
   static constexpr std::string_view name = "forget";
   cursor at;

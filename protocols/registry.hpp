@@ -10,7 +10,7 @@
 namespace quorate {
 
 [[nodiscard]] std::span<const protocol> all_protocols();
-/// Registers a protocol and its messages. Call it at the start of `main`; docs/plugins.md lists the errors.
+/// Registers a protocol and its messages. Call it at the start of `main`; docs/internals/plugins.md lists the errors.
 [[nodiscard]] status add_protocol(protocol own);
 
 /// Null where no protocol has this name.

@@ -25,7 +25,7 @@ struct local_options;
 
 struct cluster_options {
   int nodes = 3;                     ///< 1 to 9; they are numbered from 1
-  std::string protocol = "mencius";  ///< "paxos", "raft" or a plug-in (docs/plugins.md)
+  std::string protocol = "mencius";  ///< "paxos", "raft" or a plug-in (docs/internals/plugins.md)
   handle_options handles = {};
   std::uint32_t shards =
       4;  ///< of `handles.keyspace` and of the actors' keyspaces, which the cluster creates

@@ -11,7 +11,7 @@
 // aborts the process. `node_options::report_crashes` is the one option that installs signal handlers.
 //
 // Relative paths are resolved in the constructor. A node that still runs when the program exits is stopped first, so
-// a global may hold it. The child of a fork must not use the node; see docs/embedded-node.md.
+// a global may hold it. The child of a fork must not use the node; see docs/guides/embedded-node.md.
 //
 // Handles send their requests to this node, which orders them with any majority of the members. They do not switch
 // to another node if this one is cut off or has failed; use quorate::remote_cluster for that.
@@ -95,7 +95,7 @@ public:
   /// except to join, which an empty node also does under automatic membership. `system` runs the handles, needs no
   /// network module, and must outlive the node.
   ///
-  /// `spec` has the keys of a config file (docs/configuration.md) and gets the same checks. Each of its nodes needs
+  /// `spec` has the keys of a config file (docs/reference/configuration.md) and gets the same checks. Each of its nodes needs
   /// `name`, `host`, `port` and `http_port`; the other addresses default to these. As in a file, TLS turns on access
   /// control; to prevent that, add "access" to `spec.named`.
   ///
@@ -145,7 +145,7 @@ public:
   /// confirms the call. Call it once, and never as part of an ordinary start.
   static void force_new_epoch(const std::filesystem::path& data_dir, const std::string& cluster_name);
   /// Lets the next start replay the log even if the results differ from the first execution. This may undo
-  /// acknowledged commands; see docs/actors.md.
+  /// acknowledged commands; see docs/guides/actors.md.
   static void accept_replay(const std::filesystem::path& data_dir);
 
 private:

@@ -13,7 +13,7 @@
 //
 // Each signature of the handle has one message and at most one response, of the types in quorate/codec.hpp and listed
 // in QUORATE_MESSAGES. Calls bypass the log, and instances are not replicated: they may do I/O, and lose their memory
-// when they end. docs/pools.md has the guarantees.
+// when they end. docs/guides/pools.md has the guarantees.
 #pragma once
 
 #include "quorate/cluster_access.hpp"

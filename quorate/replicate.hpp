@@ -20,7 +20,7 @@
 //
 // A handler returns void or a type of quorate/codec.hpp. The encoded response of a command may have 64 KiB.
 // To reject a message, throw quorate::rejection{"why"}. Any exception undoes the handler's writes and is
-// reported to the sender, and the node keeps running. docs/actors.md lists the exceptions to this.
+// reported to the sender, and the node keeps running. docs/guides/actors.md lists the exceptions to this.
 //
 // `key` names the entity that a message concerns, as a string or an integer. It becomes the routing key
 // "ACTOR/KEY", and a grant for that key is enough to send the message. A message without a key needs a grant

@@ -25,7 +25,7 @@ namespace quorate::sync {
 /// lost is asked for again from where this replica stands, or from the part of an answer that is missing.
 /// Invariant: the replica alone decides what fits: it takes entries from its own next index only, and another state only
 /// whole. So parts that come late, twice or from another transfer do no harm.
-/// Source: docs/sync.md.
+/// Source: docs/internals/sync.md.
 class exchange {
 public:
   using out = strategy_out;

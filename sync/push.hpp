@@ -9,7 +9,7 @@ namespace quorate::sync {
 /// Who has news sends it: to nodes without a vote that have subscribed, as it is executed, and to members that say they are
 /// behind, before they ask. A subscriber that goes silent costs nothing once its credits are used up.
 /// Right for copies close by that must be as new as can be, on links that do not lose much. Messages a second:
-/// docs/benchmarks.md.
+/// docs/reference/benchmarks.md.
 /// Options: batch_ms (what is executed within it goes out together), sources (names; these are subscribed to first).
 class push : public exchange {
 public:

@@ -10,7 +10,7 @@
 namespace quorate::sync {
 
 [[nodiscard]] std::span<const strategy> all_strategies();
-/// Registers a strategy. Call it at the start of `main`; docs/plugins.md lists the errors.
+/// Registers a strategy. Call it at the start of `main`; docs/internals/plugins.md lists the errors.
 [[nodiscard]] status add_strategy(strategy own);
 /// Null where there is none of that name.
 [[nodiscard]] const strategy* find_strategy(std::string_view name);

@@ -160,7 +160,7 @@ link& links::know(node_id node) {
 }
 
 void links::received(node_id from, std::size_t bytes) const {
-  // Received bytes are acknowledged at least this often; see docs/transport.md.
+  // Received bytes are acknowledged at least this often; see docs/internals/transport.md.
   constexpr std::size_t acknowledge_after_bytes = std::size_t{256} * 1024;
   if (auto* link = find(from); link && link->received(bytes) >= acknowledge_after_bytes && acknowledge_soon)
     acknowledge_soon(from);

@@ -5,7 +5,7 @@ set(share "${CPACK_TEMPORARY_DIRECTORY}/ALL_COMPONENTS_IN_ONE/usr/share")
 string(TIMESTAMP date "%a, %d %b %Y %H:%M:%S +0000" UTC)
 file(WRITE "${share}/doc/quorate/changelog" "quorate (${CPACK_PACKAGE_VERSION}) unstable; urgency=medium
 
-  * Release ${CPACK_PACKAGE_VERSION}. See docs/upgrading.md in the source before upgrading.
+  * Release ${CPACK_PACKAGE_VERSION}. See docs/operations/upgrading.md in the source before upgrading.
 
  -- ${CPACK_PACKAGE_CONTACT}  ${date}
 ")

@@ -31,7 +31,7 @@ struct options {
   std::size_t watchers_max = 100'000;
   double trace_ratio = 0;  ///< of the calls without a `traceparent`
 
-  // The rest is for etcd mode (docs/etcd.md#etcd-mode).
+  // The rest is for etcd mode (docs/operations/etcd.md#etcd-mode).
   bool is_etcd_mode = false;
   bool serves_json = true;
   bool has_encrypted_peers = false;

@@ -141,7 +141,8 @@ void add_snapshot_commands(command& root) {
       "quorate snapshot save backup.snapshot\n\n"
       "To restore it, stop all nodes, and start each on an empty data directory:\n"
       "  node_runtime --config-file=FILE --node=NAME --data-dir=DIR --restore-if-empty=backup.snapshot\n"
-      "Or start one node with --restore=backup.snapshot, and let the others join. See docs/recovery.md.";
+      "Or start one node with --restore=backup.snapshot, and let the others join. See "
+      "docs/operations/recovery.md.";
   auto& snapshot = root.add("snapshot", "Back up the data outside keyspaces, and check backups", example);
   snapshot.add("save",
                "Download and verify a snapshot, then replace the file; --timeout limits only inactivity",

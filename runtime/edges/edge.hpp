@@ -27,7 +27,7 @@ namespace quorate {
 /// never will be. unknown_outcome: may or may not have been, and may still be. Only what no other node was
 /// ever handed, and this node's replica at most once, is ever taken back, or sent again under another id: of
 /// everything else a copy may lie anywhere.
-/// Source: docs/architecture.md; docs/balancing.md.
+/// Source: docs/internals/architecture.md; docs/operations/balancing.md.
 class edge {
 public:
   using out = outbox<submission, withdraw, queries, drop_queries, client_replies, router_replies,

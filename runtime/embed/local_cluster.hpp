@@ -120,7 +120,7 @@ public:
   /// Null while the node is down.
   [[nodiscard]] std::shared_ptr<node_host> host_of(node_id node) const;
   /// A new node of this name, on an empty disk: it follows the log, and is a member as soon as it has caught up. `done` of this and
-  /// the next ones is called once, when the cluster has changed (ok), or with the reason why it has not; see docs/membership.md.
+  /// the next ones is called once, when the cluster has changed (ok), or with the reason why it has not; see docs/operations/membership.md.
   void add(const std::string& name, answer done);
   /// A new node that never votes in group 0. It holds shards like any other. An empty `zone` means the node's name.
   void add_observer(const std::string& name, answer done, const std::string& zone = {});

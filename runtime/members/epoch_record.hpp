@@ -22,7 +22,7 @@ namespace quorate {
 ///  3  owners of `mencius` tell the others what is settled
 ///  4  stricter rules for grants, tokens and leases; revisions that do not repeat across restores
 ///  5  keyspaces
-///  6  keyspace identities, and recovery that keeps the shards; docs/upgrading.md has the list
+///  6  keyspace identities, and recovery that keeps the shards; docs/operations/upgrading.md has the list
 ///  7  a delete in parts keeps the keys that are written meanwhile
 ///  8  pools, singletons and fences; events that a consumer has set aside; splitting keyspaces
 ///  9  a split keeps the history, and each new shard erases the other shards' part of it
@@ -43,7 +43,7 @@ inline constexpr std::uint32_t level_newest = 9;
 [[nodiscard]] inline bool is_sealed(const wire::Epoch& record) {
   return record.split().first_child() != 0;
 }
-/// Whether the cluster uses slow heartbeats and connections on demand. See docs/sharding.md.
+/// Whether the cluster uses slow heartbeats and connections on demand. See docs/operations/sharding.md.
 [[nodiscard]] bool is_large_cluster(const wire::Epoch& record);
 /// Who has this disk, member or observer; null: nobody.
 [[nodiscard]] const wire::Member* find_disk(const wire::Epoch& record, disk_id disk);

@@ -43,7 +43,7 @@ struct founding_setup {
 /// and founds once every member has confirmed that same list.
 /// Invariant: a node never confirms two lists; so no two nodes ever found with different ones, even when a
 /// disk is wiped between two messages. (With one step instead of two, a member wiped after another has
-/// founded could let the rest found without it: see docs/reconfiguration.md.) A hello counts by
+/// founded could let the rest found without it: see docs/internals/reconfiguration.md.) A hello counts by
 /// the name in it: until founding has given the numbers to the names for good, nodes whose specs differ may
 /// call the same node by different ones.
 /// A blank node whose disk has a number in the newest epoch's record joins what the others have founded, under that number.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Commands of external clients: see docs/client.md.
+// Commands of external clients: see docs/guides/client.md.
 #pragma once
 
 #include "actors/traffic.hpp"

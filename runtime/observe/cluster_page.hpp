@@ -12,7 +12,7 @@
 
 namespace quorate {
 
-/// The history that a node's data belongs to; see docs/recovery.md.
+/// The history that a node's data belongs to; see docs/operations/recovery.md.
 struct history_facts {
   std::uint64_t id = 0;
   std::uint64_t bootstrap = 0;  ///< the same for all histories of a cluster

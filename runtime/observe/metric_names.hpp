@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// All metrics of a node: docs/metrics.md is made of this table.
+// All metrics of a node: docs/reference/metrics.md is made of this table.
 #pragma once
 
 #include <cstdint>

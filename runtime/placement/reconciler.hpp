@@ -31,7 +31,7 @@ struct reconciler_setup {
 /// once this node has the state of all its descendants here.
 /// Durability: an assignment is saved before its group starts or learns of it, and a tombstone before anything is erased. A
 /// boot starts from these rows alone, so shards run while group 0 is down.
-/// Source: docs/reconfiguration.md.
+/// Source: docs/internals/reconfiguration.md.
 class reconciler {
 public:
   using out = outbox<start_shard, erase_shard, shard_assignment, shard_reports, shard_peers, router_view,

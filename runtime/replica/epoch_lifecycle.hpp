@@ -29,7 +29,7 @@ namespace quorate {
 /// Invariants: the newest epoch has begun; an open epoch has roles here; a retired epoch is closed and has none.
 /// Durability: beginning as a member and retiring are saved before any later `send`. That save also makes the log
 /// below the epoch durable. After a restart, closing is learned again from peers.
-/// Source: docs/reconfiguration.md.
+/// Source: docs/internals/reconfiguration.md.
 class epoch_lifecycle {
 public:
   /// An epoch whose roles run on this node.

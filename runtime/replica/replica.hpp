@@ -37,7 +37,7 @@ class majority_clock;
 /// has taken its place. No role of an epoch runs here before all that lies below the epoch is durable here.
 /// Durability: batches and the applied point are lazy: a majority has voted for them durably before they come
 /// here, so what a crash takes can be learned again. What is told to others as durable is durable.
-/// Source: docs/architecture.md.
+/// Source: docs/internals/architecture.md.
 class replica {
 public:
   using out = replica_out;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What a replica does where one epoch ends and the next begins (docs/reconfiguration.md).
+// What a replica does where one epoch ends and the next begins (docs/internals/reconfiguration.md).
 #include "runtime/replica/replica.hpp"
 
 #include "actors/members.hpp"

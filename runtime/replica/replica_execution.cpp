@@ -44,7 +44,7 @@ void replica::on(node_id, const delivered& msg, out& o) {
   ENSURE(msg.at > here() && count_commands(msg.value.body.view()) > 0,
          "the protocol " + newest().protocol() + " delivered batch " + text(msg.value.id) + " at cursor " +
              std::to_string(msg.at.value) + " after cursor " + std::to_string(here().value) +
-             "; cursors must ascend, and a batch must hold commands (docs/protocols.md#delivery)");
+             "; cursors must ascend, and a batch must hold commands (docs/internals/protocols.md#delivery)");
   backlog_.append({epoch(), msg.at, msg.value});
   run_backlog(o);
 }

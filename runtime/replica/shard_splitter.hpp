@@ -15,7 +15,7 @@ namespace quorate {
 /// Every member has one. Whether a change counts is decided where it is executed (`execute_change`).
 /// The children's checkpoints must flush the parent's store while its keys are unavailable, so a member flushes most of it
 /// before it proposes the seal.
-/// Source: docs/reconfiguration.md.
+/// Source: docs/internals/reconfiguration.md.
 class shard_splitter {
 public:
   /// After this time the seal is proposed although the flush has not ended.

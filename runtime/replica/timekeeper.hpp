@@ -20,7 +20,7 @@ namespace quorate {
 /// In a shard, it lets a clock rest whose deadlines are distant and have not changed for a while; see resting_clocks.
 /// Invariants: no deadline is reached early, whichever node is frozen, restarted or cut off, since each move names the value
 /// that it begins at; where nobody waits for the time, nothing is ordered.
-/// Source: docs/storage.md.
+/// Source: docs/internals/storage.md.
 class timekeeper {
 public:
   using out = outbox<watch_clock, node_command>;

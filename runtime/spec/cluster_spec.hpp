@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What a cluster is: one description, the same on every machine (docs/configuration.md).
+// What a cluster is: one description, the same on every machine (docs/reference/configuration.md).
 #pragma once
 
 #include "actors/errors.hpp"

@@ -251,10 +251,9 @@ status segment_journal::commit(std::vector<journal_op> ops, bool sync) {
           stored.sum = crc32c(bytes);
         } else if (stored.size != bytes.size() || (!follows_vote && stored.sum != crc32c(bytes))) {
           // After a restart, the row would come back with the other batch's commands.
-          failed_ = failure{
-              errc::io_failed,
-              "the protocol has reused the ID of " + batch_name(*batch) +
-                  " for other commands; it must number its batches as docs/protocols.md#batch-ids says"};
+          failed_ = failure{errc::io_failed, "the protocol has reused the ID of " + batch_name(*batch) +
+                                                 " for other commands; it must number its batches as "
+                                                 "docs/internals/protocols.md#batch-ids says"};
           return failed_;
         }
       }

@@ -46,7 +46,7 @@ struct tls_files {
 ///
 /// New files count from the next `renew` on: for new connections at once, and each connection that is there looks whether its other
 /// end's certificate is still good when something next moves on it. That it has expired meanwhile ends none.
-/// Why it is built so: docs/security.md.
+/// Why it is built so: docs/operations/security.md.
 class tls_context : public std::enable_shared_from_this<tls_context> {
 public:
   /// Why a connection was refused: its address, and the end of a sentence about it.

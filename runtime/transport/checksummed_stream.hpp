@@ -10,7 +10,7 @@
 
 namespace quorate {
 
-/// Adds checksums to a stream of frames if the other end does so too; see docs/transport.md#checksums.
+/// Adds checksums to a stream of frames if the other end does so too; see docs/internals/transport.md#checksums.
 ///
 /// Each end puts a nonzero checksum of its first frame into that frame's padding, which other implementations send as zeros
 /// and ignore. If both have done so, all later bytes travel in records with checksums.

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-# A protocol, a balancing policy and a sync strategy: see docs/plugins.md. Builds inside this tree, and alone
+# A protocol, a balancing policy and a sync strategy: see docs/internals/plugins.md. Builds inside this tree, and alone
 # against an installed quorate.
 cmake_minimum_required(VERSION 3.25)
 project(afternoon CXX)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-# Three nodes with TLS on one machine. See docs/installing.md.
+# Three nodes with TLS on one machine. See docs/operations/installing.md.
 #
 #   docker compose up -d
 #   docker compose run --rm cli put greeting hello

@@ -4,7 +4,7 @@
 set -euo pipefail
 cat <<'END'
 # SPDX-License-Identifier: BSD-3-Clause
-# Generated from the Helm chart by samples/cloud/manifest.sh; do not edit. See docs/kubernetes.md.
+# Generated from the Helm chart by samples/cloud/manifest.sh; do not edit. See docs/operations/kubernetes.md.
 END
 # "demo" is the name in the volumes of earlier manifests.
 helm template quorate "$(dirname "$0")/chart" --set clusterName=demo,plainManifest=true,drain.when=never "$@" |

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-# Generated from the Helm chart by samples/cloud/manifest.sh; do not edit. See docs/kubernetes.md.
+# Generated from the Helm chart by samples/cloud/manifest.sh; do not edit. See docs/operations/kubernetes.md.
 ---
 # Source: quorate/templates/nodes.yaml
 apiVersion: policy/v1

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-# Critical alerts need immediate action; warnings can wait for working hours. The runbook is in docs/monitoring.md.
+# Critical alerts need immediate action; warnings can wait for working hours. The runbook is in docs/operations/monitoring.md.
 groups:
 - name: quorate
   rules:
@@ -10,13 +10,13 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: "No node of {{ $labels.cluster }} reaches a majority: writes are rejected."
-      runbook: docs/monitoring.md#quoratenomajority
+      runbook: docs/operations/monitoring.md#quoratenomajority
   - alert: QuorateWriteGap
     expr: quorate_write_gap_open_seconds > 5
     labels: {severity: critical}
     annotations:
       summary: "Writes are pending at {{ $labels.instance }}, and none has been acknowledged for {{ $value | humanizeDuration }}."
-      runbook: docs/monitoring.md#quoratewritegap
+      runbook: docs/operations/monitoring.md#quoratewritegap
   - alert: QuorateErrors
     expr: |
       sum by (cluster, instance) (rate(quorate_http_requests_total{code=~"5..|429",page!~"GET /(healthz|livez|readyz)"}[5m]))
@@ -25,7 +25,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "{{ $value | humanizePercentage }} of the requests at {{ $labels.instance }} fail."
-      runbook: docs/monitoring.md#quorateerrors
+      runbook: docs/operations/monitoring.md#quorateerrors
   - alert: QuorateFailedCommands
     expr: |
       sum by (cluster, instance) (rate(quorate_commands_total{edge=~"client|etcd",outcome=~"overloaded|no_quorum|unknown_outcome|disk_full|state_differs"}[5m]))
@@ -34,7 +34,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "{{ $value | humanizePercentage }} of the commands of C++ and etcd clients at {{ $labels.instance }} fail."
-      runbook: docs/monitoring.md#quorateerrors
+      runbook: docs/operations/monitoring.md#quorateerrors
   - alert: QuorateSlowWrites
     expr: |
       histogram_quantile(0.99, sum by (cluster, instance, le) (
@@ -45,7 +45,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "The p99 write latency at {{ $labels.instance }} is {{ $value | humanizeDuration }}."
-      runbook: docs/monitoring.md#quorateslowwrites
+      runbook: docs/operations/monitoring.md#quorateslowwrites
 
   # Node health
   - alert: QuorateNodeDown
@@ -54,7 +54,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "{{ $labels.instance }} is not responding."
-      runbook: docs/monitoring.md#quoratenodedown
+      runbook: docs/operations/monitoring.md#quoratenodedown
   - alert: QuorateTargetsAbsent
     # The second part notices one cluster of several, for a day.
     expr: |
@@ -65,66 +65,66 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: 'Prometheus has no target for {{ or $labels.cluster "any cluster" }}, so its other alerts cannot fire.'
-      runbook: docs/monitoring.md#quoratetargetsabsent
+      runbook: docs/operations/monitoring.md#quoratetargetsabsent
   - alert: QuorateNodeNotScraped
     expr: max by (cluster) (quorate_members + quorate_observers) - count by (cluster) (up{job="quorate"}) > 0
     for: 15m
     labels: {severity: warning}
     annotations:
       summary: "Prometheus has no target for {{ $value }} of the nodes of {{ $labels.cluster }}."
-      runbook: docs/monitoring.md#quoratetargetsabsent
+      runbook: docs/operations/monitoring.md#quoratetargetsabsent
   - alert: QuorateNotReady
     expr: quorate_ready == 0 and on (cluster) max by (cluster) (quorate_has_majority) == 1
     for: 5m
     labels: {severity: warning}
     annotations:
       summary: "{{ $labels.instance }} is running but not ready, although the cluster has a majority."
-      runbook: docs/monitoring.md#quoratenotready
+      runbook: docs/operations/monitoring.md#quoratenotready
   - alert: QuorateRestartsOften
     expr: changes(process_start_time_seconds{job="quorate"}[1h]) >= 3
     labels: {severity: warning}
     annotations:
       summary: "{{ $labels.instance }} has started {{ $value }} times within an hour."
-      runbook: docs/monitoring.md#quoraterestartsoften
+      runbook: docs/operations/monitoring.md#quoraterestartsoften
   - alert: QuorateDivergence
     expr: increase(quorate_state_divergences_total[1h]) > 0
     labels: {severity: critical}
     annotations:
       summary: "The state of {{ $labels.instance }} differed from that of the majority."
-      runbook: docs/monitoring.md#quoratedivergence
+      runbook: docs/operations/monitoring.md#quoratedivergence
   - alert: QuorateJournalDamaged
     expr: quorate_journal_damaged == 1
     for: 5m
     labels: {severity: critical}
     annotations:
       summary: "The journal of {{ $labels.instance }} is damaged, so its next start would fail."
-      runbook: docs/monitoring.md#quoratejournaldamaged
+      runbook: docs/operations/monitoring.md#quoratejournaldamaged
   - alert: QuorateJournalRepaired
     expr: increase(quorate_journal_repairs_total[1h]) > 0
     labels: {severity: warning}
     annotations:
       summary: "{{ $labels.instance }} has repaired missing or damaged files of its journal."
-      runbook: docs/monitoring.md#quoratejournalrepaired
+      runbook: docs/operations/monitoring.md#quoratejournalrepaired
   - alert: QuorateChecksumFailures
     expr: increase(quorate_peer_checksum_failures_total[1h]) > 0
     labels: {severity: warning}
     annotations:
       summary: "Data was damaged on its way to {{ $labels.instance }}."
-      runbook: docs/monitoring.md#quoratechecksumfailures
+      runbook: docs/operations/monitoring.md#quoratechecksumfailures
   - alert: QuorateTwoHistories
     expr: max by (cluster) (quorate_other_histories) > 0
     for: 1m
     labels: {severity: critical}
     annotations:
       summary: "Nodes of {{ $labels.cluster }} belong to different histories, and each side may accept writes."
-      runbook: docs/monitoring.md#quoratetwohistories
+      runbook: docs/operations/monitoring.md#quoratetwohistories
   - alert: QuorateWrongClock
     expr: abs(quorate_clock_offset_seconds) > 60
     for: 5m
     labels: {severity: warning}
     annotations:
       summary: "The clock of {{ $labels.instance }} differs from the members' by {{ $value | humanizeDuration }}."
-      runbook: docs/monitoring.md#quoratewrongclock
+      runbook: docs/operations/monitoring.md#quoratewrongclock
   - alert: QuorateLagging
     # Subtracts the lag that all members share. Unreachable members have their own alert.
     expr: |
@@ -135,14 +135,14 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "{{ $labels.peer }} is lagging by {{ $value | humanizeDuration }}."
-      runbook: docs/monitoring.md#quoratelagging
+      runbook: docs/operations/monitoring.md#quoratelagging
   - alert: QuorateOverloaded
     expr: avg_over_time(quorate_execution_queue_seconds[1m]) > 1
     for: 5m
     labels: {severity: warning}
     annotations:
       summary: "Commands wait {{ $value | humanizeDuration }} for execution at {{ $labels.instance }}."
-      runbook: docs/monitoring.md#quorateoverloaded
+      runbook: docs/operations/monitoring.md#quorateoverloaded
 
   # Peer connectivity
   - alert: QuorateMemberUnreachable
@@ -151,21 +151,21 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "{{ $labels.peer }} is unreachable from {{ $value }} peers."
-      runbook: docs/monitoring.md#quoratememberunreachable
+      runbook: docs/operations/monitoring.md#quoratememberunreachable
   - alert: QuorateSlowPeer
     expr: histogram_quantile(0.99, sum by (cluster, instance, peer, le) (rate(quorate_peer_rtt_seconds_bucket[5m]))) > 0.15
     for: 5m
     labels: {severity: warning}
     annotations:
       summary: "The p99 round-trip time from {{ $labels.instance }} to {{ $labels.peer }} is {{ $value | humanizeDuration }}."
-      runbook: docs/monitoring.md#quorateslowpeer
+      runbook: docs/operations/monitoring.md#quorateslowpeer
   - alert: QuorateDroppedMessages
     expr: sum by (cluster, instance, peer) (rate(quorate_peer_dropped_messages_total[5m])) > 10
     for: 5m
     labels: {severity: warning}
     annotations:
       summary: "{{ $labels.instance }} drops {{ $value | humanize }} messages per second for {{ $labels.peer }}."
-      runbook: docs/monitoring.md#quoratedroppedmessages
+      runbook: docs/operations/monitoring.md#quoratedroppedmessages
   - alert: QuorateRevocationStorm
     # Mencius revocations or Raft elections.
     expr: |
@@ -175,7 +175,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "Cluster {{ $labels.cluster }} has frequent slot revocations or leader elections."
-      runbook: docs/monitoring.md#quoraterevocationstorm
+      runbook: docs/operations/monitoring.md#quoraterevocationstorm
 
   # Keyspaces
   - alert: QuorateShardUnavailable
@@ -185,14 +185,14 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: "{{ $value }} shards of the keyspace {{ $labels.keyspace }} have no majority: requests for their keys fail."
-      runbook: docs/monitoring.md#quorateshardunavailable
+      runbook: docs/operations/monitoring.md#quorateshardunavailable
   - alert: QuorateShardDegraded
     expr: min by (cluster, keyspace) (quorate_shard_degraded) > 0
     for: 15m
     labels: {severity: warning}
     annotations:
       summary: "{{ $value }} shards of the keyspace {{ $labels.keyspace }} lack a replica that serves."
-      runbook: docs/monitoring.md#quoratesharddegraded
+      runbook: docs/operations/monitoring.md#quoratesharddegraded
   - alert: QuorateShardMoveStuck
     # A move that finishes changes the number.
     expr: |
@@ -202,14 +202,14 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "{{ $value }} shards of the keyspace {{ $labels.keyspace }} are moving, and none has finished for 30 minutes."
-      runbook: docs/monitoring.md#quorateshardmovestuck
+      runbook: docs/operations/monitoring.md#quorateshardmovestuck
   - alert: QuorateShardReplicaLimit
     expr: sum by (cluster, instance) (quorate_shard_replicas) > 230
     for: 15m
     labels: {severity: warning}
     annotations:
       summary: "{{ $labels.instance }} holds {{ $value }} shard replicas of at most 256."
-      runbook: docs/monitoring.md#quorateshardreplicalimit
+      runbook: docs/operations/monitoring.md#quorateshardreplicalimit
 
   # Disks
   - alert: QuorateSlowSync
@@ -218,14 +218,14 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "The p99 journal sync latency at {{ $labels.instance }} is {{ $value | humanizeDuration }}."
-      runbook: docs/monitoring.md#quorateslowsync
+      runbook: docs/operations/monitoring.md#quorateslowsync
   - alert: QuorateSlowFlush
     expr: histogram_quantile(0.99, sum by (cluster, instance, le) (rate(quorate_state_flush_seconds_bucket[15m]))) > 10
     for: 15m
     labels: {severity: warning}
     annotations:
       summary: "The p99 state flush latency at {{ $labels.instance }} is {{ $value | humanizeDuration }}."
-      runbook: docs/monitoring.md#quorateslowsync
+      runbook: docs/operations/monitoring.md#quorateslowsync
   - alert: QuorateDiskFullSoon
     expr: |
       predict_linear(quorate_disk_free_bytes[6h], 24 * 3600) < quorate_disk_reserve_bytes
@@ -234,14 +234,14 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "Free disk space at {{ $labels.instance }} will fall to the reserve within a day."
-      runbook: docs/monitoring.md#quoratediskfullsoon
+      runbook: docs/operations/monitoring.md#quoratediskfullsoon
   - alert: QuorateDiskBelowReserve
     expr: quorate_disk_free_bytes < quorate_disk_reserve_bytes
     for: 1m
     labels: {severity: critical}
     annotations:
       summary: "The disk of {{ $labels.instance }} has {{ $value | humanize1024 }}B left, less than its reserve."
-      runbook: docs/monitoring.md#quoratediskbelowreserve
+      runbook: docs/operations/monitoring.md#quoratediskbelowreserve
 
   # Backups
   - alert: QuorateBackupTooOld
@@ -251,7 +251,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "The last backup of {{ $labels.cluster }} is {{ $value | humanizeDuration }} old."
-      runbook: docs/monitoring.md#quoratebackuptooold
+      runbook: docs/operations/monitoring.md#quoratebackuptooold
   - alert: QuorateNoBackup
     expr: |
       count by (cluster) (quorate_backup_last_success_timestamp_seconds == 0 and time() - process_start_time_seconds > 26 * 3600)
@@ -260,7 +260,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "No backup of {{ $labels.cluster }} is recorded."
-      runbook: docs/monitoring.md#quoratebackuptooold
+      runbook: docs/operations/monitoring.md#quoratebackuptooold
 
   # Replicated actors
   - alert: QuorateActorsDelayed
@@ -269,7 +269,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "A message or event of the actor {{ $labels.actor }} has waited for {{ $value | humanizeDuration }}."
-      runbook: docs/monitoring.md#quorateactorsdelayed
+      runbook: docs/operations/monitoring.md#quorateactorsdelayed
 
   # Pools and singletons
   - alert: QuoratePoolDown
@@ -279,7 +279,7 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: "The pool {{ $labels.pool }} has no running instance."
-      runbook: docs/monitoring.md#quoratepooldown
+      runbook: docs/operations/monitoring.md#quoratepooldown
 
   # Security
   - alert: QuorateCertificateExpires
@@ -287,11 +287,11 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "The {{ $labels.certificate }} certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}."
-      runbook: docs/monitoring.md#quoratecertificateexpires
+      runbook: docs/operations/monitoring.md#quoratecertificateexpires
   - alert: QuorateGuessing
     expr: sum by (cluster) (rate(quorate_auth_failures_total[5m])) > 1
     for: 5m
     labels: {severity: warning}
     annotations:
       summary: "Possible password or token guessing in {{ $labels.cluster }}: {{ $value | humanize }} authentication failures per second."
-      runbook: docs/monitoring.md#quorateguessing
+      runbook: docs/operations/monitoring.md#quorateguessing

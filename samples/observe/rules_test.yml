@@ -161,162 +161,162 @@ tests:
     alertname: QuorateShardUnavailable
     exp_alerts:
     - exp_labels: {severity: critical, cluster: demo, keyspace: users}
-      exp_annotations: {summary: "2 shards of the keyspace users have no majority: requests for their keys fail.", runbook: docs/monitoring.md#quorateshardunavailable}
+      exp_annotations: {summary: "2 shards of the keyspace users have no majority: requests for their keys fail.", runbook: docs/operations/monitoring.md#quorateshardunavailable}
   - eval_time: 1h
     alertname: QuorateShardDegraded
     exp_alerts:
     - exp_labels: {severity: warning, cluster: demo, keyspace: users}
-      exp_annotations: {summary: "3 shards of the keyspace users lack a replica that serves.", runbook: docs/monitoring.md#quoratesharddegraded}
+      exp_annotations: {summary: "3 shards of the keyspace users lack a replica that serves.", runbook: docs/operations/monitoring.md#quoratesharddegraded}
   - eval_time: 1h
     alertname: QuorateShardMoveStuck
     exp_alerts:
     - exp_labels: {severity: warning, cluster: demo, keyspace: users}
-      exp_annotations: {summary: "3 shards of the keyspace users are moving, and none has finished for 30 minutes.", runbook: docs/monitoring.md#quorateshardmovestuck}
+      exp_annotations: {summary: "3 shards of the keyspace users are moving, and none has finished for 30 minutes.", runbook: docs/operations/monitoring.md#quorateshardmovestuck}
   - eval_time: 1h
     alertname: QuorateShardReplicaLimit
     exp_alerts:
     - exp_labels: {severity: warning, cluster: demo, instance: n1}
-      exp_annotations: {summary: "n1 holds 231 shard replicas of at most 256.", runbook: docs/monitoring.md#quorateshardreplicalimit}
+      exp_annotations: {summary: "n1 holds 231 shard replicas of at most 256.", runbook: docs/operations/monitoring.md#quorateshardreplicalimit}
   - eval_time: 1h
     alertname: QuorateNoMajority
     exp_alerts:
     - exp_labels: {severity: critical, cluster: cut}
-      exp_annotations: {summary: "No node of cut reaches a majority: writes are rejected.", runbook: docs/monitoring.md#quoratenomajority}
+      exp_annotations: {summary: "No node of cut reaches a majority: writes are rejected.", runbook: docs/operations/monitoring.md#quoratenomajority}
     - exp_labels: {severity: critical, cluster: gone}
-      exp_annotations: {summary: "No node of gone reaches a majority: writes are rejected.", runbook: docs/monitoring.md#quoratenomajority}
+      exp_annotations: {summary: "No node of gone reaches a majority: writes are rejected.", runbook: docs/operations/monitoring.md#quoratenomajority}
   - eval_time: 1h
     alertname: QuorateWriteGap
     exp_alerts:
     - exp_labels: {severity: critical, instance: n1}
-      exp_annotations: {summary: "Writes are pending at n1, and none has been acknowledged for 5.5s.", runbook: docs/monitoring.md#quoratewritegap}
+      exp_annotations: {summary: "Writes are pending at n1, and none has been acknowledged for 5.5s.", runbook: docs/operations/monitoring.md#quoratewritegap}
   - eval_time: 1h
     alertname: QuorateErrors
     exp_alerts:
     - exp_labels: {severity: warning, cluster: demo, instance: n1}
-      exp_annotations: {summary: "4% of the requests at n1 fail.", runbook: docs/monitoring.md#quorateerrors}
+      exp_annotations: {summary: "4% of the requests at n1 fail.", runbook: docs/operations/monitoring.md#quorateerrors}
   - eval_time: 1h
     alertname: QuorateFailedCommands
     exp_alerts:
     - exp_labels: {severity: warning, cluster: demo, instance: n1}
-      exp_annotations: {summary: "2% of the commands of C++ and etcd clients at n1 fail.", runbook: docs/monitoring.md#quorateerrors}
+      exp_annotations: {summary: "2% of the commands of C++ and etcd clients at n1 fail.", runbook: docs/operations/monitoring.md#quorateerrors}
     - exp_labels: {severity: warning, cluster: demo, instance: n2}
-      exp_annotations: {summary: "3% of the commands of C++ and etcd clients at n2 fail.", runbook: docs/monitoring.md#quorateerrors}
+      exp_annotations: {summary: "3% of the commands of C++ and etcd clients at n2 fail.", runbook: docs/operations/monitoring.md#quorateerrors}
   - eval_time: 1h
     alertname: QuorateSlowWrites
     exp_alerts:
     - exp_labels: {severity: warning, cluster: demo, instance: n1}
-      exp_annotations: {summary: "The p99 write latency at n1 is 203.8ms.", runbook: docs/monitoring.md#quorateslowwrites}
+      exp_annotations: {summary: "The p99 write latency at n1 is 203.8ms.", runbook: docs/operations/monitoring.md#quorateslowwrites}
     - exp_labels: {severity: warning, cluster: demo, instance: n2}
-      exp_annotations: {summary: "The p99 write latency at n2 is 203.8ms.", runbook: docs/monitoring.md#quorateslowwrites}
+      exp_annotations: {summary: "The p99 write latency at n2 is 203.8ms.", runbook: docs/operations/monitoring.md#quorateslowwrites}
   - eval_time: 1h
     alertname: QuorateNodeDown
     exp_alerts:
     - exp_labels: {severity: warning, job: quorate, cluster: demo, instance: n3}
-      exp_annotations: {summary: "n3 is not responding.", runbook: docs/monitoring.md#quoratenodedown}
+      exp_annotations: {summary: "n3 is not responding.", runbook: docs/operations/monitoring.md#quoratenodedown}
     - exp_labels: {severity: warning, job: quorate, cluster: gone, instance: n1}
-      exp_annotations: {summary: "n1 is not responding.", runbook: docs/monitoring.md#quoratenodedown}
+      exp_annotations: {summary: "n1 is not responding.", runbook: docs/operations/monitoring.md#quoratenodedown}
   - eval_time: 1h
     alertname: QuorateNotReady
     exp_alerts:
     - exp_labels: {severity: warning, cluster: demo, instance: n2}
-      exp_annotations: {summary: "n2 is running but not ready, although the cluster has a majority.", runbook: docs/monitoring.md#quoratenotready}
+      exp_annotations: {summary: "n2 is running but not ready, although the cluster has a majority.", runbook: docs/operations/monitoring.md#quoratenotready}
   - eval_time: 1h
     alertname: QuorateRestartsOften
     exp_alerts:
     - exp_labels: {severity: warning, job: quorate, instance: n1}
-      exp_annotations: {summary: "n1 has started 3 times within an hour.", runbook: docs/monitoring.md#quoraterestartsoften}
+      exp_annotations: {summary: "n1 has started 3 times within an hour.", runbook: docs/operations/monitoring.md#quoraterestartsoften}
   - eval_time: 1h
     alertname: QuorateDivergence
     exp_alerts:
     - exp_labels: {severity: critical, instance: n1}
-      exp_annotations: {summary: "The state of n1 differed from that of the majority.", runbook: docs/monitoring.md#quoratedivergence}
+      exp_annotations: {summary: "The state of n1 differed from that of the majority.", runbook: docs/operations/monitoring.md#quoratedivergence}
   - eval_time: 1h
     alertname: QuorateJournalDamaged
     exp_alerts:
     - exp_labels: {severity: critical, instance: n1}
-      exp_annotations: {summary: "The journal of n1 is damaged, so its next start would fail.", runbook: docs/monitoring.md#quoratejournaldamaged}
+      exp_annotations: {summary: "The journal of n1 is damaged, so its next start would fail.", runbook: docs/operations/monitoring.md#quoratejournaldamaged}
   - eval_time: 1h
     alertname: QuorateJournalRepaired
     exp_alerts:
     - exp_labels: {severity: warning, instance: n1}
-      exp_annotations: {summary: "n1 has repaired missing or damaged files of its journal.", runbook: docs/monitoring.md#quoratejournalrepaired}
+      exp_annotations: {summary: "n1 has repaired missing or damaged files of its journal.", runbook: docs/operations/monitoring.md#quoratejournalrepaired}
   - eval_time: 1h
     alertname: QuorateChecksumFailures
     exp_alerts:
     - exp_labels: {severity: warning, instance: n1}
-      exp_annotations: {summary: "Data was damaged on its way to n1.", runbook: docs/monitoring.md#quoratechecksumfailures}
+      exp_annotations: {summary: "Data was damaged on its way to n1.", runbook: docs/operations/monitoring.md#quoratechecksumfailures}
   - eval_time: 1h
     alertname: QuorateTwoHistories
     exp_alerts:
     - exp_labels: {severity: critical, cluster: demo}
-      exp_annotations: {summary: "Nodes of demo belong to different histories, and each side may accept writes.", runbook: docs/monitoring.md#quoratetwohistories}
+      exp_annotations: {summary: "Nodes of demo belong to different histories, and each side may accept writes.", runbook: docs/operations/monitoring.md#quoratetwohistories}
   - eval_time: 1h
     alertname: QuorateWrongClock
     exp_alerts:
     - exp_labels: {severity: warning, instance: n1}
-      exp_annotations: {summary: "The clock of n1 differs from the members' by 1m 30s.", runbook: docs/monitoring.md#quoratewrongclock}
+      exp_annotations: {summary: "The clock of n1 differs from the members' by 1m 30s.", runbook: docs/operations/monitoring.md#quoratewrongclock}
   - eval_time: 1h
     alertname: QuorateLagging
     exp_alerts:
     - exp_labels: {severity: warning, cluster: demo, peer: n2}
-      exp_annotations: {summary: "n2 is lagging by 11s.", runbook: docs/monitoring.md#quoratelagging}
+      exp_annotations: {summary: "n2 is lagging by 11s.", runbook: docs/operations/monitoring.md#quoratelagging}
   - eval_time: 1h
     alertname: QuorateOverloaded
     exp_alerts:
     - exp_labels: {severity: warning, cluster: demo, instance: n1}
-      exp_annotations: {summary: "Commands wait 2s for execution at n1.", runbook: docs/monitoring.md#quorateoverloaded}
+      exp_annotations: {summary: "Commands wait 2s for execution at n1.", runbook: docs/operations/monitoring.md#quorateoverloaded}
   - eval_time: 1h
     alertname: QuorateMemberUnreachable
     exp_alerts:
     - exp_labels: {severity: warning, cluster: demo, peer: n3}
-      exp_annotations: {summary: "n3 is unreachable from 2 peers.", runbook: docs/monitoring.md#quoratememberunreachable}
+      exp_annotations: {summary: "n3 is unreachable from 2 peers.", runbook: docs/operations/monitoring.md#quoratememberunreachable}
   - eval_time: 1h
     alertname: QuorateSlowPeer
     exp_alerts:
     - exp_labels: {severity: warning, cluster: demo, instance: n1, peer: n2}
-      exp_annotations: {summary: "The p99 round-trip time from n1 to n2 is 203.8ms.", runbook: docs/monitoring.md#quorateslowpeer}
+      exp_annotations: {summary: "The p99 round-trip time from n1 to n2 is 203.8ms.", runbook: docs/operations/monitoring.md#quorateslowpeer}
   - eval_time: 1h
     alertname: QuorateDroppedMessages
     exp_alerts:
     - exp_labels: {severity: warning, cluster: demo, instance: n1, peer: n2}
-      exp_annotations: {summary: "n1 drops 20 messages per second for n2.", runbook: docs/monitoring.md#quoratedroppedmessages}
+      exp_annotations: {summary: "n1 drops 20 messages per second for n2.", runbook: docs/operations/monitoring.md#quoratedroppedmessages}
   - eval_time: 1h
     alertname: QuorateRevocationStorm
     exp_alerts:
     - exp_labels: {severity: warning, cluster: demo}
-      exp_annotations: {summary: "Cluster demo has frequent slot revocations or leader elections.", runbook: docs/monitoring.md#quoraterevocationstorm}
+      exp_annotations: {summary: "Cluster demo has frequent slot revocations or leader elections.", runbook: docs/operations/monitoring.md#quoraterevocationstorm}
     - exp_labels: {severity: warning, cluster: other}
-      exp_annotations: {summary: "Cluster other has frequent slot revocations or leader elections.", runbook: docs/monitoring.md#quoraterevocationstorm}
+      exp_annotations: {summary: "Cluster other has frequent slot revocations or leader elections.", runbook: docs/operations/monitoring.md#quoraterevocationstorm}
   - eval_time: 1h
     alertname: QuorateSlowSync
     exp_alerts:
     - exp_labels: {severity: warning, cluster: demo, instance: n1}
-      exp_annotations: {summary: "The p99 journal sync latency at n1 is 203.8ms.", runbook: docs/monitoring.md#quorateslowsync}
+      exp_annotations: {summary: "The p99 journal sync latency at n1 is 203.8ms.", runbook: docs/operations/monitoring.md#quorateslowsync}
   - eval_time: 1h
     alertname: QuorateSlowFlush
     exp_alerts:
     - exp_labels: {severity: warning, cluster: demo, instance: n1}
-      exp_annotations: {summary: "The p99 state flush latency at n1 is 26.08s.", runbook: docs/monitoring.md#quorateslowsync}
+      exp_annotations: {summary: "The p99 state flush latency at n1 is 26.08s.", runbook: docs/operations/monitoring.md#quorateslowsync}
   - eval_time: 1h
     alertname: QuorateDiskFullSoon
     exp_alerts:
     - exp_labels: {severity: warning, instance: n1}
-      exp_annotations: {summary: "Free disk space at n1 will fall to the reserve within a day.", runbook: docs/monitoring.md#quoratediskfullsoon}
+      exp_annotations: {summary: "Free disk space at n1 will fall to the reserve within a day.", runbook: docs/operations/monitoring.md#quoratediskfullsoon}
   - eval_time: 1h
     alertname: QuorateDiskBelowReserve
     exp_alerts:
     - exp_labels: {severity: critical, instance: n2}
-      exp_annotations: {summary: "The disk of n2 has 1GiB left, less than its reserve.", runbook: docs/monitoring.md#quoratediskbelowreserve}
+      exp_annotations: {summary: "The disk of n2 has 1GiB left, less than its reserve.", runbook: docs/operations/monitoring.md#quoratediskbelowreserve}
   - eval_time: 1h
     alertname: QuorateCertificateExpires
     exp_alerts:
     - exp_labels: {severity: warning, instance: n1, certificate: node}
-      exp_annotations: {summary: "The node certificate of n1 expires in 10d 0h 0m 0s.", runbook: docs/monitoring.md#quoratecertificateexpires}
+      exp_annotations: {summary: "The node certificate of n1 expires in 10d 0h 0m 0s.", runbook: docs/operations/monitoring.md#quoratecertificateexpires}
   - eval_time: 1h
     alertname: QuorateGuessing
     exp_alerts:
     - exp_labels: {severity: warning, cluster: demo}
-      exp_annotations: {summary: "Possible password or token guessing in demo: 2 authentication failures per second.", runbook: docs/monitoring.md#quorateguessing}
+      exp_annotations: {summary: "Possible password or token guessing in demo: 2 authentication failures per second.", runbook: docs/operations/monitoring.md#quorateguessing}
 
 - name: a consumer that stops
   interval: 15s
@@ -329,7 +329,7 @@ tests:
     alertname: QuorateActorsDelayed
     exp_alerts:
     - exp_labels: {severity: warning, cluster: demo, actor: orders}
-      exp_annotations: {summary: "A message or event of the actor orders has waited for 10m 0s.", runbook: docs/monitoring.md#quorateactorsdelayed}
+      exp_annotations: {summary: "A message or event of the actor orders has waited for 10m 0s.", runbook: docs/operations/monitoring.md#quorateactorsdelayed}
 
 - name: a singleton that moves, and then stops
   interval: 1m
@@ -342,7 +342,7 @@ tests:
     alertname: QuoratePoolDown
     exp_alerts:
     - exp_labels: {severity: critical, cluster: demo, pool: billing}
-      exp_annotations: {summary: "The pool billing has no running instance.", runbook: docs/monitoring.md#quoratepooldown}
+      exp_annotations: {summary: "The pool billing has no running instance.", runbook: docs/operations/monitoring.md#quoratepooldown}
 
 - name: a node, then its cluster, then all clusters leave service discovery
   interval: 1m
@@ -358,18 +358,18 @@ tests:
     alertname: QuorateNodeNotScraped
     exp_alerts:
     - exp_labels: {severity: warning, cluster: demo}
-      exp_annotations: {summary: "Prometheus has no target for 1 of the nodes of demo.", runbook: docs/monitoring.md#quoratetargetsabsent}
+      exp_annotations: {summary: "Prometheus has no target for 1 of the nodes of demo.", runbook: docs/operations/monitoring.md#quoratetargetsabsent}
   - {eval_time: 35m, alertname: QuorateTargetsAbsent, exp_alerts: []}
   - eval_time: 37m
     alertname: QuorateTargetsAbsent
     exp_alerts:
     - exp_labels: {severity: critical, cluster: demo}
-      exp_annotations: {summary: "Prometheus has no target for demo, so its other alerts cannot fire.", runbook: docs/monitoring.md#quoratetargetsabsent}
+      exp_annotations: {summary: "Prometheus has no target for demo, so its other alerts cannot fire.", runbook: docs/operations/monitoring.md#quoratetargetsabsent}
   - eval_time: 47m
     alertname: QuorateTargetsAbsent
     exp_alerts:
     - exp_labels: {severity: critical, job: quorate}
-      exp_annotations: {summary: "Prometheus has no target for any cluster, so its other alerts cannot fire.", runbook: docs/monitoring.md#quoratetargetsabsent}
+      exp_annotations: {summary: "Prometheus has no target for any cluster, so its other alerts cannot fire.", runbook: docs/operations/monitoring.md#quoratetargetsabsent}
 
 - name: a node with an empty disk is not ready, but not down
   interval: 1m
@@ -384,7 +384,7 @@ tests:
     alertname: QuorateNotReady
     exp_alerts:
     - exp_labels: {severity: warning, cluster: demo, instance: n3}
-      exp_annotations: {summary: "n3 is running but not ready, although the cluster has a majority.", runbook: docs/monitoring.md#quoratenotready}
+      exp_annotations: {summary: "n3 is running but not ready, although the cluster has a majority.", runbook: docs/operations/monitoring.md#quoratenotready}
 
 # Tests begin in 1970, and simulating a day is slow, so the timestamps are negative.
 - name: backups have stopped, never began, or are unknown to one node
@@ -404,9 +404,9 @@ tests:
     alertname: QuorateBackupTooOld
     exp_alerts:
     - exp_labels: {severity: warning, cluster: demo}
-      exp_annotations: {summary: "The last backup of demo is 1d 2h 10m 0s old.", runbook: docs/monitoring.md#quoratebackuptooold}
+      exp_annotations: {summary: "The last backup of demo is 1d 2h 10m 0s old.", runbook: docs/operations/monitoring.md#quoratebackuptooold}
   - eval_time: 15m
     alertname: QuorateNoBackup
     exp_alerts:
     - exp_labels: {severity: warning, cluster: new}
-      exp_annotations: {summary: "No backup of new is recorded.", runbook: docs/monitoring.md#quoratebackuptooold}
+      exp_annotations: {summary: "No backup of new is recorded.", runbook: docs/operations/monitoring.md#quoratebackuptooold}

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Runs the benchmarks of docs/benchmarks.md, and rewrites its tables and the README's.
+"""Runs the benchmarks of docs/reference/benchmarks.md, and rewrites its tables and the README's.
 
 A benchmark that misses a goal still updates its tables. The exit status is then 1.
 """

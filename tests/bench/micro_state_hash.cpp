@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What it costs to know the hash of a whole state: kept up with each write, which needs the old value of every row that changes,
-// or read from a frozen view now and then (docs/sync.md).
+// or read from a frozen view now and then (docs/internals/sync.md).
 #include "actors/bytes.hpp"
 #include "actors/prng.hpp"
 #include "runtime/storage/rocks_store.hpp"

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Measures pools and singletons with real processes. docs/benchmarks.md describes the method."""
+"""Measures pools and singletons with real processes. docs/reference/benchmarks.md describes the method."""
 import argparse
 import json
 import os
@@ -254,7 +254,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--smoke", action="store_true", help="use small sizes")
     parser.add_argument("--only", default=",".join(PARTS), help="rows to measure (default: %(default)s)")
-    parser.add_argument("--update-docs", action="store_true", help="rewrite the table in docs/benchmarks.md")
+    parser.add_argument("--update-docs", action="store_true", help="rewrite the table in docs/reference/benchmarks.md")
     options = parser.parse_args()
     names = options.only.split(",")
     if not set(names) <= set(PARTS):

@@ -10,7 +10,7 @@ usage() {
 Usage: tests/bench/run.sh docs|etcd|peers|wan|compare|failover|slow-member|client|kv|sync|sync-costs|length|steady|typed|pools|growth|admission|scale|backup|cost|micro [--smoke] [--output DIR] [--built DIR] [-- OPTION...]
        tests/bench/run.sh versus REV [--pairs N] [--seconds S] [--systems LIST] [--smoke] [--output DIR] [--built DIR]
 
-  docs       run the benchmarks of docs/benchmarks.md and rewrite its tables; -- --only=PARTS selects some
+  docs       run the benchmarks of docs/reference/benchmarks.md and rewrite its tables; -- --only=PARTS selects some
   etcd       Quorate and etcd through the same gRPC client: puts, YCSB, TLS, scans, faults and large stores; fails if a
              goal is missed. -- --only=PARTS selects parts, and -- --update-docs rewrites the tables of the manual
   peers      Quorate beside ZooKeeper, NATS JetStream and Restate, and beside its optimized build and last release; fails

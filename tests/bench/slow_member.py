@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Measures a cluster of three with a slow member, and under overload. See docs/benchmarks.md."""
+"""Measures a cluster of three with a slow member, and under overload. See docs/reference/benchmarks.md."""
 import argparse
 import contextlib
 import functools

@@ -5,8 +5,8 @@ import sys
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-MANUAL = ROOT / "docs/benchmarks.md"
-TESTING = ROOT / "docs/testing.md"
+MANUAL = ROOT / "docs/reference/benchmarks.md"
+TESTING = ROOT / "docs/internals/testing.md"
 README = ROOT / "README.md"
 COLOURS = ["#1f6feb", "#d1242f", "#2da44e", "#8250df"]
 
@@ -55,7 +55,7 @@ class Report:
         text = (f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 760 {height}" '
                 'font-family="sans-serif" font-size="12">\n'
                 f'<rect width="100%" height="100%" fill="white"/>\n{"".join(parts)}</svg>\n')
-        for directory in [self.output, *([ROOT / "docs"] if self.update_docs else [])]:
+        for directory in [self.output, *([ROOT / "docs/images"] if self.update_docs else [])]:
             (directory / f"{name}.svg").write_text(text)
 
 

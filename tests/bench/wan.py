@@ -196,7 +196,7 @@ def main():
                                  "etcd write p50", "etcd read p50"], latencies)
     report.table("wan-faults", ["topology", "slowest, frozen", "slowest, killed", "failed requests",
                                 "etcd, frozen", "etcd, killed", "etcd, failed"], faults)
-    for directory in [options.output, *([ROOT / "docs"] if options.update_docs else [])]:
+    for directory in [options.output, *([ROOT / "docs/images"] if options.update_docs else [])]:
         (directory / "wan.svg").write_text(bar_chart(panels))
     print(f"\nGoals missed: {report.missed}")
     return 1 if report.missed and not options.smoke else 0

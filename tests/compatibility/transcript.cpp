@@ -67,7 +67,8 @@ void check_against_release(const std::string& name, std::uint64_t seeds,
   for (const auto& [seed, digest] : recorded)
     if (digest_of(seed) != digest)
       differing += " " + std::to_string(seed);
-  CHECK_MESSAGE(differing.empty(), "these seeds differ from the release (docs/testing.md):" << differing);
+  CHECK_MESSAGE(differing.empty(),
+                "these seeds differ from the release (docs/internals/testing.md):" << differing);
 #endif
 }
 

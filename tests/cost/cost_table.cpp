@@ -55,7 +55,7 @@ std::string format_table(const cost_table& table) {
   constexpr int name_width = 19;
   std::ostringstream out;
   out << "# Each node's work for all rounds of an operation, checked exactly by cost_test.cpp.\n"
-         "# docs/testing.md explains the counts and how to update them.\n"
+         "# docs/internals/testing.md explains the counts and how to update them.\n"
       << toolchain_label << table.toolchain << "\n\n"
       << std::left << std::setw(name_width) << "#";
   for (const auto& one : columns)

@@ -328,7 +328,7 @@ TEST_CASE("each operation costs exactly what the table records") {
          "Then commit the table with your change.");
 }
 
-// For profilers; docs/testing.md has the command.
+// For profilers; docs/internals/testing.md has the command.
 TEST_CASE("one operation alone" * doctest::skip()) {
   for (const auto& [protocol, what] : measurements()) {
     const auto name = protocol + "/" + what.name;

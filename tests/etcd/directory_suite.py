@@ -97,7 +97,7 @@ class EarlierRelease(unittest.TestCase):
 
     def test_etcd_still_fails_after_the_documented_rollback(self):
         node = write_with(CURRENT, self.move_in(), "newer")
-        manual = (RELEASED.parent.parent / "docs/upgrading.md").read_text()
+        manual = (RELEASED.parent.parent / "docs/operations/upgrading.md").read_text()
         commands = manual.split("cd /var/lib/etcd\n")[1].split("```")[0]
         subprocess.run(["sh", "-ec", commands], cwd=node.directory, check=True)
         self.assertFalse(serves(install(node, ETCD).start()))

@@ -37,7 +37,7 @@ void call() {
     std::cout << written.why << ' ';
 }
 
-/// Uses OpenSSL before the first client, in the way that docs/client.md prescribes.
+/// Uses OpenSSL before the first client, in the way that docs/guides/client.md prescribes.
 void use_openssl() {
   OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
   SSL_CTX_free(SSL_CTX_new(TLS_client_method()));

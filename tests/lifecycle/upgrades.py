@@ -223,7 +223,7 @@ def upgrade_etcd_mode(earlier: Path) -> None:
             with (second if node is first else first).under_load() as written:
                 node.stop()
                 if build == earlier and level_of(earlier) == 6:
-                    # The rollback of docs/upgrading.md.
+                    # The rollback of docs/operations/upgrading.md.
                     assert "not an etcd database" in node.refusal()
                     for path in list(node.directory.glob("member/quorate/*")):
                         path.rename(node.directory / path.name)

@@ -12,8 +12,8 @@ import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SAMPLE = ROOT / "samples/observe"
-TABLE = ROOT / "docs/metrics.md"
-RUNBOOK = "docs/monitoring.md"
+TABLE = ROOT / "docs/reference/metrics.md"
+RUNBOOK = "docs/operations/monitoring.md"
 # What Prometheus adds by itself, or by samples/observe/prometheus.yml.
 SCRAPED = {"job", "cluster", "instance"}
 

@@ -69,7 +69,7 @@ install_and_move() {
 build_tutorial() {
   local blocks=$work/blocks
   rm -rf "$blocks"
-  "$here/blocks.py" "$root/docs/tutorial.md" "$blocks"
+  "$here/blocks.py" "$root/docs/tutorial/tutorial.md" "$blocks"
   project tutorial "$blocks"
 }
 

@@ -72,7 +72,7 @@ done
 "$work/counter/counter_test"
 # A project that is copied from a sample gets the checks of the current version.
 version=$(sed -n 's/^CMAKE_PROJECT_VERSION:[A-Z]*=\(.*\)\..*/\1/p' "$build/CMakeCache.txt")
-if grep -r 'find_package(quorate [0-9]' "$source"/samples/*/CMakeLists.txt "$source"/docs/{installing,embedding,tutorial}.md |
+if grep -r 'find_package(quorate [0-9]' "$source"/samples/*/CMakeLists.txt "$source"/docs/{operations,guides,tutorial}/*.md |
   grep -v "quorate $version "; then
   echo "these do not ask for version $version"
   exit 1

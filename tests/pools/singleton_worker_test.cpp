@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A singleton that passes durable jobs to a pool. docs/pools.md links to this program.
+// A singleton that passes durable jobs to a pool. docs/guides/pools.md links to this program.
 #include "tests/pools/workers.hpp"
 
 #include <doctest/doctest.h>

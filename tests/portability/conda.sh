@@ -11,7 +11,7 @@ export CONDA_PREFIX=$work/env
 
 if ! cmp -s environment.yml "$CONDA_PREFIX/environment.yml"; then
   manager=$(type -P micromamba || type -P mamba || type -P conda || type -P "${MAMBA_EXE:-${CONDA_EXE:-}}") || {
-    echo "tests/run.sh: --conda needs micromamba, mamba or conda on the PATH; see docs/installing.md" >&2
+    echo "tests/run.sh: --conda needs micromamba, mamba or conda on the PATH; see docs/operations/installing.md" >&2
     exit 2
   }
   rm -rf "$work"

@@ -186,7 +186,7 @@ TEST_CASE("over long links, keys neither end early nor live on for long") {
       s.machine = "key_value";
       s.clients.reads = 80;
       options how;
-      // The bound of docs/kv.md.
+      // The bound of docs/guides/kv.md.
       how.checks.emplace_back([](verdict& v) { return std::make_unique<lifetimes>(v, 0s, 0, 600ms, 5); });
       how.work = [] { return std::make_unique<mayflies>(); };
       const auto result = run(s, p, how);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The table of all messages, docs/messages.md: made from what roles say that they send and take, and from what they
+// The table of all messages, docs/internals/messages.md: made from what roles say that they send and take, and from what they
 // are seen to do. QUORATE_WRITE_TABLE=1 writes it anew.
 #include "balancers/balancer.hpp"
 #include "protocols/registry.hpp"
@@ -215,7 +215,7 @@ bool may_become(const std::string& sampled, const std::string& written) {
 }  // namespace
 
 TEST_CASE("the table of messages is what the roles say and do") {
-  const auto path = quorate::testing::source_dir() + "/docs/messages.md";
+  const auto path = quorate::testing::source_dir() + "/docs/internals/messages.md";
   const auto writes = std::getenv("QUORATE_WRITE_TABLE") != nullptr;
   const auto all_seeds = writes || full_run();
   const auto wanted = table(all_seeds);
@@ -233,7 +233,8 @@ TEST_CASE("the table of messages is what the roles say and do") {
     std::getline(a, left);
     if (!all_seeds && may_become(right, left))
       continue;
-    REQUIRE_MESSAGE(left == right, "docs/messages.md is out of date; rerun with QUORATE_WRITE_TABLE=1");
+    REQUIRE_MESSAGE(left == right,
+                    "docs/internals/messages.md is out of date; rerun with QUORATE_WRITE_TABLE=1");
   }
   CHECK_FALSE(std::getline(a, left));
 }

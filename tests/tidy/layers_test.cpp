@@ -124,8 +124,9 @@ TEST_CASE("a dependency on a higher layer is rejected") {
 TEST_CASE("the picture of the layers is up to date") {
   const auto picture = picture_of(arrow_table::read(contents_of("cmake/arrows")).first);
   if (std::getenv("QUORATE_WRITE_LAYERS") != nullptr)
-    std::ofstream{testing::source_dir() + "/docs/layers.svg"} << picture;
-  CHECK_MESSAGE((contents_of("docs/layers.svg") == picture), "run tidy_test with QUORATE_WRITE_LAYERS=1");
+    std::ofstream{testing::source_dir() + "/docs/images/layers.svg"} << picture;
+  CHECK_MESSAGE((contents_of("docs/images/layers.svg") == picture),
+                "run tidy_test with QUORATE_WRITE_LAYERS=1");
 }
 
 TEST_CASE("the runtime's README lists each folder in its layer") {

@@ -197,7 +197,7 @@ strings missing_files_of(const tree& files, const std::string& page) {
   return out;
 }
 
-/// What a source of the product cites and no page says: `docs/protocols.md, "The contract"` is a heading of
+/// What a source of the product cites and no page says: `docs/internals/protocols.md, "The contract"` is a heading of
 /// that page.
 strings dead_citations_of(const tree& files, const std::string& path) {
   static const std::regex comment_break{R"re(\n\s*//+)re"};
@@ -258,8 +258,8 @@ strings faults_of_citations(const tree& files) {
 /// Whether a page describes only the current release at its highest feature level. The exceptions are the upgrade notes, and the
 /// pages for developers on stored formats and on tests of old releases.
 bool is_user_page(const std::string& path) {
-  static const std::set<std::string> for_developers{"docs/reconfiguration.md", "docs/storage.md",
-                                                    "docs/testing.md"};
+  static const std::set<std::string> for_developers{"docs/internals/reconfiguration.md",
+                                                    "docs/internals/storage.md", "docs/internals/testing.md"};
   return path == "README.md" || (is_page(path) && path.starts_with("docs/") &&
                                  !path.starts_with("docs/upgrading") && !for_developers.contains(path));
 }
@@ -324,7 +324,7 @@ TEST_CASE("every page leads where it says, and has the form that readers rely on
   const auto files = tree_of(quorate::testing::source_dir());
   // An empty tree would pass whatever is written.
   REQUIRE(files.contains("README.md"));
-  REQUIRE(files.contains("docs/architecture.md"));
+  REQUIRE(files.contains("docs/internals/architecture.md"));
   for (const auto& fault : faults_of_pages(files))
     FAIL_CHECK(fault);
   for (const auto& fault : faults_of_citations(files))
@@ -409,7 +409,7 @@ TEST_CASE("a README that is too long is found") {
         strings{"README.md: has 101 lines; 100 are allowed"});
   CHECK(faults_of_pages({{"sync/README.md", long_page(151)}}) ==
         strings{"sync/README.md: has 151 lines; 150 are allowed"});
-  CHECK(faults_of_pages({{"docs/http.md", long_page(500)}}).empty());
+  CHECK(faults_of_pages({{"docs/reference/http.md", long_page(500)}}).empty());
 }
 
 TEST_CASE("a dated page is rejected in any folder") {
@@ -421,15 +421,16 @@ TEST_CASE("a dated page is rejected in any folder") {
 }
 
 TEST_CASE("a user page that names a feature level or an old release is found") {
-  tree files{{"docs/upgrading.md", "Raise it to level 7.\n"},
+  tree files{{"docs/operations/upgrading.md", "Raise it to level 7.\n"},
              {"docs/upgrading/from-0.3.0.md", "0.3.0 has level 6.\n"},
              {"docs/upgrading/from-22c6551.md", ""},
-             {"docs/storage.md", "The conversion from level 4.\n"},
-             {"docs/kv.md", "Raise the feature level of 0.5.0 at 10.0.3.0 or 0:3:0.\n"}};
+             {"docs/internals/storage.md", "The conversion from level 4.\n"},
+             {"docs/guides/kv.md", "Raise the feature level of 0.5.0 at 10.0.3.0 or 0:3:0.\n"}};
   CHECK(remarks_on_old_releases(files).empty());
-  files["docs/kv.md"] = "It needs [feature level 6](upgrading.md).\nNodes of 0.3.0.\n22c6551 did.\n";
-  CHECK(remarks_on_old_releases(files) ==
-        strings{"docs/kv.md:1: names level 6", "docs/kv.md:2: names 0.3.0", "docs/kv.md:3: names 22c6551"});
+  files["docs/guides/kv.md"] = "It needs [feature level 6](upgrading.md).\nNodes of 0.3.0.\n22c6551 did.\n";
+  CHECK(remarks_on_old_releases(files) == strings{"docs/guides/kv.md:1: names level 6",
+                                                  "docs/guides/kv.md:2: names 0.3.0",
+                                                  "docs/guides/kv.md:3: names 22c6551"});
 }
 
 TEST_CASE("a folder that nobody describes is found") {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The errors that a client can be answered with: the table in docs/http.md, as code.
+// The errors that a client can be answered with: the table in docs/reference/http.md, as code.
 #pragma once
 
 #include "actors/errors.hpp"
@@ -12,7 +12,7 @@
 namespace quorate {
 
 /// One kind of error answer. There is no other way to make one, so what is not in this list never reaches a
-/// client; a test holds the list against docs/http.md.
+/// client; a test holds the list against docs/reference/http.md.
 enum class http_error : std::uint8_t {
   malformed_json,
   missing_field,

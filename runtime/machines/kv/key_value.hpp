@@ -16,7 +16,7 @@ namespace quorate {
 
 /// An ordered map with a history. A command is a kvs::msg::Command, its answer a kvs::msg::Answer; a query is a
 /// kvs::msg::Query, answered with what belongs to it (RangeAnswer, TxnAnswer, LeaseAnswers, Answer, Status).
-/// Invariants: docs/storage.md.
+/// Invariants: docs/internals/storage.md.
 /// Source: the data model, its revisions and its transactions are etcd's (https://etcd.io/docs/v3.5/learning/data_model/).
 class key_value : public state_machine,
                   public partial_access,

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-# See docs/kubernetes.md.
+# See docs/operations/kubernetes.md.
 
 image:
   # Where you pushed the image of samples/cloud/Containerfile. None is published.
@@ -46,7 +46,7 @@ serviceAccount:
   # Such as { eks.amazonaws.com/role-arn: "arn:aws:iam::111122223333:role/backups" }.
   annotations: {}
 
-# An upgrade alone cannot change these. See "Enlarge the volumes" in docs/kubernetes.md.
+# An upgrade alone cannot change these. See "Enlarge the volumes" in docs/operations/kubernetes.md.
 storage: { size: 10Gi, className: "" }
 # A node sizes its caches and thread pools by the limits.
 resources:

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Counts what a request costs each of three real nodes. docs/testing.md describes the method."""
+"""Counts what a request costs each of three real nodes. docs/internals/testing.md describes the method."""
 import argparse
 import re
 import shutil
@@ -180,7 +180,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--protocol", choices=["mencius", "paxos"], default="mencius")
     parser.add_argument("--smoke", action="store_true", help="run fewer rounds, on actor_node alone")
     parser.add_argument("--output", type=Path, default=Path("build/bench"), help="keeps the profiles")
-    parser.add_argument("--update-docs", action="store_true", help="rewrite the table in docs/testing.md")
+    parser.add_argument("--update-docs", action="store_true", help="rewrite the table in docs/internals/testing.md")
     options = parser.parse_args()
     if unknown := set(options.only) - set(names):
         parser.error(f"unknown operation {min(unknown)}; the operations are {', '.join(names)}")

@@ -9,7 +9,7 @@ Parts:
   builds     puts of the optimized build / this build
   release    puts of this build / a release
 
-docs/benchmarks.md has the method. The exit status is 1 if a goal is missed or a write is lost.
+docs/reference/benchmarks.md has the method. The exit status is 1 if a goal is missed or a write is lost.
 """
 import argparse
 import contextlib

@@ -14,7 +14,7 @@ struct balancer_conformance_options {
   std::uint64_t seeds = 100;
 };
 
-/// Checks the rules of docs/balancing.md. Returns a line for the first broken one, with its seed. The policy need not be
+/// Checks the rules of docs/operations/balancing.md. Returns a line for the first broken one, with its seed. The policy need not be
 /// registered. It forks, so call it while the program has no other threads.
 [[nodiscard]] std::vector<std::string> conformance(const balancer_policy& policy,
                                                    const balancer_conformance_options& how = {});

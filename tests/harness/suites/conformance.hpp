@@ -23,14 +23,14 @@ struct conformance_options {
   std::function<void(const std::string& line)> tell;  ///< gets a line per stage and number of members
   /// Sets of the protocol's options, of which each simulated seed draws one. Empty: the defaults.
   std::vector<std::map<std::string, std::string>> protocol_options = {};
-  /// The stages to run; docs/writing-a-protocol.md lists them. Empty: all.
+  /// The stages to run; docs/internals/writing-a-protocol.md lists them. Empty: all.
   std::vector<std::string> stages = {};
   /// May add checks of the protocol's own messages to each simulation of whole nodes.
   std::function<void(options&, std::size_t members)> adjust = {};
   std::size_t workers = 0;  ///< processes; 0: one per core
 };
 
-/// Tests the contract of docs/protocols.md: clause by clause, in simulated clusters with faults, reconfiguration, keyspaces
+/// Tests the contract of docs/internals/protocols.md: clause by clause, in simulated clusters with faults, reconfiguration, keyspaces
 /// and slow members, and as CAF actors. Returns nothing if the protocol conforms. Otherwise it returns the failures of the
 /// first stage that has any, each with its rule, its section of the manual, its seed and a command that replays it.
 /// The protocol need not be registered. \pre no actor system is running

@@ -10,7 +10,7 @@ namespace quorate::testing {
 
 struct protocol_rule {
   std::string_view check;
-  std::string_view anchor;  ///< of a section of docs/protocols.md
+  std::string_view anchor;  ///< of a section of docs/internals/protocols.md
   std::string_view text;
 };
 

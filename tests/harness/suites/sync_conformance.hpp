@@ -14,7 +14,7 @@ struct sync_conformance_options {
   duration catch_up_within = std::chrono::seconds{10};
 };
 
-/// Checks the rules of docs/sync.md, mostly in simulated clusters. Returns a line for the first broken one, with its seed. The
+/// Checks the rules of docs/internals/sync.md, mostly in simulated clusters. Returns a line for the first broken one, with its seed. The
 /// strategy need not be registered. It forks, so call it while the program has no other threads.
 [[nodiscard]] std::vector<std::string> conformance(const sync::strategy& strategy,
                                                    const sync_conformance_options& how = {});

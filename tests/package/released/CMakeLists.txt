@@ -20,7 +20,7 @@ if(EXISTS "${RELEASE}/protocols/paxos/type_ids.hpp")
     string(REPLACE "protocols/paxos/" "" text "${text}")
     string(REPLACE "paxos" "synod" text "${text}")
     string(REPLACE "first_custom_type_id + 200" "first_custom_type_id + 1000" text "${text}")
-    # That release had a single epoch, so its batch IDs would repeat after a reconfiguration (docs/protocols.md#batch-ids).
+    # That release had a single epoch, so its batch IDs would repeat after a reconfiguration (docs/internals/protocols.md#batch-ids).
     if(original MATCHES "/proposer.cpp$")
       string(REPLACE "const auto wrong =" "batches_ = context.batches_before();\n  const auto wrong =" text "${text}")
     endif()

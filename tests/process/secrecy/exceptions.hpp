@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Removes from a response what may differ between two stores. docs/security.md lists these exceptions for users.
+// Removes from a response what may differ between two stores. docs/operations/security.md lists these exceptions for users.
 #pragma once
 
 #include <google/protobuf/message.h>

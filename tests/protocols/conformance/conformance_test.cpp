@@ -148,7 +148,7 @@ TEST_CASE("a protocol that forwards commands conforms under a name that the suit
 
 TEST_CASE("every rule refers to a section of the manual") {
   std::set<std::string, std::less<>> anchors;
-  std::ifstream page{source_dir() + "/docs/protocols.md"};
+  std::ifstream page{source_dir() + "/docs/internals/protocols.md"};
   for (std::string line; std::getline(page, line);) {
     if (!line.starts_with("##"))
       continue;

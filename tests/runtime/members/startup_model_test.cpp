@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The rules of docs/recovery.md, by their numbers: 1, no data is given up unasked; 2, a running majority serves; 3, one node's
+// The rules of docs/operations/recovery.md, by their numbers: 1, no data is given up unasked; 2, a running majority serves; 3, one node's
 // file does not change the membership; 4, a slow start does not change which history serves.
 #include "tests/runtime/members/startup_model.hpp"
 #include "tests/tier.hpp"

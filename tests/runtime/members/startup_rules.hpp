@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Checks the rules of docs/recovery.md in the startup model.
+// Checks the rules of docs/operations/recovery.md in the startup model.
 // Internal header: it may change in any release.
 #pragma once
 

@@ -137,8 +137,8 @@ TEST_CASE("a node that has just started has a page, too") {
   CHECK(page.find("quorate_founded 0") != std::string::npos);
 }
 
-TEST_CASE("docs/metrics.md is the table of metrics") {
-  const auto path = testing::source_dir() + "/docs/metrics.md";
+TEST_CASE("docs/reference/metrics.md is the table of metrics") {
+  const auto path = testing::source_dir() + "/docs/reference/metrics.md";
   if (std::getenv("QUORATE_WRITE_METRICS") != nullptr)
     std::ofstream{path} << metrics_text();
   std::ifstream file{path};

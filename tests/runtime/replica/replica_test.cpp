@@ -50,7 +50,7 @@ TEST_CASE("a delivery that breaks the contract stops the replica before it is ex
     next.value.body = payload{"other bytes"};
   }
   const invariant_trap trap;
-  CHECK_THROWS_WITH(d.on(n1, next), doctest::Contains("docs/protocols.md#delivery"));
+  CHECK_THROWS_WITH(d.on(n1, next), doctest::Contains("docs/internals/protocols.md#delivery"));
   CHECK(d.next() == 1);
 }
 

@@ -14,10 +14,10 @@ namespace spec_page_test {
 
 namespace {
 
-/// The keys that docs/configuration.md has a row for: "| `cluster.name` | …", and "| … `host`, `port` | …" of
+/// The keys that docs/reference/configuration.md has a row for: "| `cluster.name` | …", and "| … `host`, `port` | …" of
 /// each node.
 std::set<std::string> documented() {
-  std::ifstream file{quorate::testing::source_dir() + "/docs/configuration.md"};
+  std::ifstream file{quorate::testing::source_dir() + "/docs/reference/configuration.md"};
   REQUIRE(file);
   std::set<std::string> out;
   for (std::string line; std::getline(file, line);) {
@@ -37,19 +37,19 @@ std::set<std::string> documented() {
 
 }  // namespace
 
-TEST_CASE("docs/configuration.md has a row for every key of a spec, and for no other but options") {
+TEST_CASE("docs/reference/configuration.md has a row for every key of a spec, and for no other but options") {
   const auto told = documented();
   CHECK(told.size() > 20);
   for (const auto& key : all_keys())
     if (kind_of_key(key) != value_kind::dictionary)
-      CHECK_MESSAGE(told.contains(key), key << " is not in docs/configuration.md");
+      CHECK_MESSAGE(told.contains(key), key << " is not in docs/reference/configuration.md");
   // Options of protocols, policies and strategies stand in dictionaries of their own: "cluster.mencius.window".
   const std::set<std::string> owners{
       "cluster.mencius",  "cluster.paxos", "cluster.raft", "cluster.consistent_hash",
       "cluster.adaptive", "cluster.pull",  "cluster.push", "cluster.push-pull"};
   for (const auto& key : told)
     CHECK_MESSAGE((kind_of_key(key) || owners.contains(std::string{parent_of(key)})),
-                  key << " is in docs/configuration.md only");
+                  key << " is in docs/reference/configuration.md only");
 }
 
 }  // namespace spec_page_test

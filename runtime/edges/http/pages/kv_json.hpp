@@ -21,7 +21,7 @@ void append_pair(std::string& out, const kvs::msg::KeyValue& kv, bool value = tr
 /// The answer to a transaction.
 void append_txn_answer(std::string& out, const kvs::msg::TxnAnswer& answer, std::int64_t revision);
 
-/// Reads {"compare":[…],"success":[…],"failure":[…]}, see docs/kv.md.
+/// Reads {"compare":[…],"success":[…],"failure":[…]}, see docs/guides/kv.md.
 [[nodiscard]] std::optional<append_fault> read_txn_body(std::string_view body, kvs::msg::Txn& out);
 
 /// Standard base64 (RFC 4648, section 4).

@@ -6,7 +6,7 @@
 {{- $size := .spec.resources.requests.storage }}
 {{- /* Sizes in other units may be equal although they are spelled differently. Kubernetes judges those. */}}
 {{- if and (ne $size $.Values.storage.size) (regexMatch "^([1-9][0-9]*Gi){2}$" (print $size $.Values.storage.size)) }}
-{{- fail (printf "storage.size cannot change from %s while the StatefulSet exists: enlarge the claims, run `kubectl delete statefulset %s --cascade=orphan`, and upgrade again; see docs/kubernetes.md" $size $name) }}
+{{- fail (printf "storage.size cannot change from %s while the StatefulSet exists: enlarge the claims, run `kubectl delete statefulset %s --cascade=orphan`, and upgrade again; see docs/operations/kubernetes.md" $size $name) }}
 {{- end }}
 {{- end }}
 apiVersion: v1

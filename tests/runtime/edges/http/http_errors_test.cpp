@@ -26,10 +26,10 @@ std::vector<std::string> cells_of(const std::string& line) {
   return out;
 }
 
-/// What docs/http.md says of errors: rows "| 413, 431 | `one`, `other` | …", the n-th status with the
+/// What docs/reference/http.md says of errors: rows "| 413, 431 | `one`, `other` | …", the n-th status with the
 /// n-th code where there are several.
 table documented() {
-  std::ifstream file{quorate::testing::source_dir() + "/docs/http.md"};
+  std::ifstream file{quorate::testing::source_dir() + "/docs/reference/http.md"};
   REQUIRE(file);
   table out;
   auto inside = false;
@@ -62,7 +62,7 @@ table documented() {
 
 }  // namespace
 
-TEST_CASE("docs/http.md names every error that a client can get, with its status, and no other") {
+TEST_CASE("docs/reference/http.md names every error that a client can get, with its status, and no other") {
   table known;
   for (const auto& row : http_errors())
     known.emplace(row.status, row.code);
@@ -71,9 +71,11 @@ TEST_CASE("docs/http.md names every error that a client can get, with its status
   const auto told = documented();
   CHECK(told.size() > 20);
   for (const auto& [status, code] : known)
-    CHECK_MESSAGE(told.contains({status, code}), status << " " << code << " is not in docs/http.md");
+    CHECK_MESSAGE(told.contains({status, code}),
+                  status << " " << code << " is not in docs/reference/http.md");
   for (const auto& [status, code] : told)
-    CHECK_MESSAGE(known.contains({status, code}), status << " " << code << " is in docs/http.md only");
+    CHECK_MESSAGE(known.contains({status, code}),
+                  status << " " << code << " is in docs/reference/http.md only");
 }
 
 TEST_CASE("whatever goes wrong has an error for clients") {
