@@ -14,6 +14,7 @@
 #include "runtime/machines/actor_machine.hpp"
 #include "runtime/machines/plain_map.hpp"
 #include "runtime/recovery/offline.hpp"
+#include "runtime/server/actor_keyspaces.hpp"
 #include "runtime/server/file_budget.hpp"
 #include "runtime/server/node_monitor.hpp"
 #include "runtime/server/running_node.hpp"
@@ -369,6 +370,9 @@ int only_check(const options& opts, cluster_spec& spec, const etcd_mode::setting
   });
   if (const auto failed = check_start_options(opts, spec, etcd != nullptr, *warnings))
     return fail(*failed);
+  const auto hosting = find_machine(actor_machine_name)->make();
+  for (const auto& fault : keyspace_faults(actors_of(*hosting), spec.keyspaces, nullptr, spec.nodes.size()))
+    warnings->write(severity::warning, "node", fault.log_line());
   const auto result = check_config(spec, opts.node, etcd, *warnings);
   if (const auto* failed = std::get_if<failure>(&result))
     return fail(*failed);

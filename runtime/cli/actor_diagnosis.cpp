@@ -148,6 +148,11 @@ std::vector<finding> diagnose_actors(const std::vector<node_report>& reports,
     for (const auto& one : symptoms)
       by_subject[one.subject].push_back(&one);
   std::vector<finding> findings;
+  if (const auto* reference = reference_report(reports))
+    for (const auto& fault : list_of(reference->actors, "keyspace_faults"))
+      // A program may have actors that this cluster does not use.
+      findings.push_back({"actor_keyspace", "", text_of(fault, "message"), text_of(fault, "remedy"),
+                          fault.value("missing", false), text_of(fault, "keyspace")});
   for (const auto& [subject, all] : by_subject) {
     findings.push_back(std::ranges::max(all, {}, &actor_symptom::size)->found);
     if (all.size() > 1)

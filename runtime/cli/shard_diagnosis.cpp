@@ -40,6 +40,10 @@ public:
     for (const auto& report : all)
       if (report.loading)
         loading_.insert(report.name());
+    for (const auto* node : nodes)
+      for (const auto& replica : list_of(node->view, "shards"))
+        if (replica.value("quarantined", false))
+          quarantined_groups_.insert(text_of(replica, "group"));
     for (const auto* list : {"members", "observers"})
       for (const auto& node : list_of(reference.view, list)) {
         const auto name = text_of(node, "name");
@@ -92,13 +96,28 @@ public:
              keyspace_ + ".");
   }
 
+  /// A majority has then decided which state is right.
+  [[nodiscard]] bool is_quarantined_somewhere(const nlohmann::json& replica) const {
+    return quarantined_groups_.contains(text_of(replica, "group"));
+  }
+
   void check_replicas(const node_report& node, bool is_in_cluster) {
     const auto name = node.name();
     const auto& replicas = list_of(node.view, "shards");
     std::map<std::string, shard_numbers> quarantined;
+    std::map<std::string, shard_numbers> disputed;
     for (const auto& replica : replicas)
       if (replica.value("quarantined", false))
         quarantined[text_of(replica, "keyspace")].push_back(replica.at("shard").get<std::uint32_t>());
+      else if (replica.value("divergences", 0) > 0 && !is_quarantined_somewhere(replica))
+        disputed[text_of(replica, "keyspace")].push_back(replica.at("shard").get<std::uint32_t>());
+    for (const auto& [keyspace, shards] : disputed) {
+      keyspace_ = keyspace;
+      fail("diverged", name,
+           "the state of " + name + " differs from other members in " + shards_text(shards, keyspace),
+           "Start all members, so that a majority can decide which state is right. Look for a "
+           "nondeterministic handler, a different build or a faulty disk.");
+    }
     for (const auto& [keyspace, shards] : quarantined) {
       keyspace_ = keyspace;
       fail("diverged", name, name + " has a quarantined replica of " + shards_text(shards, keyspace),
@@ -333,6 +352,7 @@ private:
   bool has_majority_;  ///< group 0, without which no replica can be moved or replaced
   bool all_up_ = true;
   std::set<std::string> up_;
+  std::set<std::string> quarantined_groups_;
   std::set<std::string> loading_;
   std::set<std::string> holders_;             ///< the nodes that are up and take replicas
   std::map<std::string, std::string> zones_;  ///< by node

@@ -12,7 +12,8 @@ import {ask} from "./node.js";
  * @typedef {{keyspace: string, timers: number, messages: number, events: number, dead_letters: number, paused: boolean,
  *            timer_overdue_ms: number, time_ahead_ms: number, oldest_messages: {actor: string, age_ms: number}[],
  *            consumers: {actor: string, name: string, lag_ms: number}[]}} Group
- * @typedef {{at: number, actors: Actor[], groups: Group[]}} Sample
+ * @typedef {{keyspace: string, message: string, remedy: string}} KeyspaceFault
+ * @typedef {{at: number, actors: Actor[], groups: Group[], keyspace_faults?: KeyspaceFault[]}} Sample
  */
 
 const pollMs = 1000;
@@ -79,6 +80,10 @@ function consumerRows(groups) {
   );
 }
 
+/** @param {KeyspaceFault} fault */
+const faultLine = ({keyspace, message, remedy}) =>
+  html`<p key=${keyspace} class="warn" data-keyspace-fault=${keyspace}>Warning: ${message}. ${remedy}</p>`;
+
 /** @param {{first: Sample, last: Sample}} props */
 export function ActorTables({first, last}) {
   if (last.actors.length === 0)
@@ -93,6 +98,7 @@ export function ActorTables({first, last}) {
   const backlog = ["#Timers", "#Messages", "#Events", "#Dead letters", "#Timer overdue", "#Time ahead"];
   return html`<section>
       <h2>Actors <small>in the groups on this node</small></h2>
+      ${last.keyspace_faults?.map(faultLine)}
       <${Table} look="actors" head=${["Actor", ...load, "#Oldest message", "#Consumer lag"]} none="">
         ${last.actors.map(actor => actorRow(actor, first, last))}
       <//>

@@ -60,6 +60,11 @@ std::string actor_status_page(const actor_figures& figures) {
     page["actors"].push_back(actor_status_json(actor));
   for (const auto& group : figures.groups)
     page["groups"].push_back(group_status_json(group));
+  for (const auto& fault : figures.keyspace_faults)
+    page["keyspace_faults"].push_back({{"keyspace", fault.keyspace},
+                                       {"missing", fault.is_missing},
+                                       {"message", fault.message},
+                                       {"remedy", fault.remedy}});
   return page.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }
 

@@ -12,6 +12,16 @@
 
 namespace quorate {
 
+/// Why a keyspace cannot run the actors whose classes name it.
+struct keyspace_fault {
+  std::string keyspace;
+  bool is_missing = false;  ///< otherwise it has the wrong machine
+  std::string message;
+  std::string remedy;
+
+  [[nodiscard]] std::string log_line() const { return message + ". " + remedy; }
+};
+
 /// Ages are relative to this node's calendar clock.
 struct actor_figures {
   using age = std::chrono::milliseconds;
@@ -58,6 +68,7 @@ struct actor_figures {
 
   std::vector<actor> actors;
   std::vector<group> groups;  ///< only those that have used an effect or hold misplaced rows
+  std::vector<keyspace_fault> keyspace_faults = {};
 };
 
 /// Returns the JSON object of GET /actors/status.

@@ -78,6 +78,8 @@ nlohmann::ordered_json local_shards_json(const shard_board::contents& shards) {
     auto& entry = ordered[{local.keyspace, local.shard, group}];
     if (row && is_parent(*row))
       entry["parent"] = true;
+    if (local.replica.divergences > 0)
+      entry["divergences"] = local.replica.divergences;
     add_snapshot_json(entry, local.sync.snapshot);
   }
   auto out = nlohmann::ordered_json::array();

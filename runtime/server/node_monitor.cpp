@@ -4,6 +4,7 @@
 #include "actors/hash.hpp"
 #include "actors/members.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
+#include "runtime/machines/actor_machine.hpp"
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/observe/console_feed.hpp"
 #include "runtime/observe/health_checks.hpp"
@@ -348,10 +349,25 @@ std::vector<std::pair<std::string, double>> node_monitor::machine_figures() cons
       .value_or(std::vector<std::pair<std::string, double>>{});
 }
 
+std::vector<keyspace_fault> node_monitor::faults_of_keyspaces() const {
+  const auto view = parts_.host->shard_view();
+  const auto actors = actors_of(*machine_);
+  if (!view || actors.empty())
+    return {};
+  const auto nodes = static_cast<std::size_t>(view->record->members_size() + view->record->observers_size());
+  auto faults = keyspace_faults(actors, spec_.keyspaces, view->map.get(), nodes);
+  if (!faults.empty() && !has_been_ready())
+    faults.clear();
+  return faults;
+}
+
 std::string node_monitor::actor_status() const {
-  const auto figures =
+  auto figures =
       disk_.read([this, shards = parts_.host->shard_figures()] { return actors_.figures(shards); });
-  return figures ? actor_status_page(*figures) : std::string{};
+  if (!figures)
+    return {};
+  figures->keyspace_faults = faults_of_keyspaces();
+  return actor_status_page(*figures);
 }
 
 std::string node_monitor::console(std::uint64_t since) const {
@@ -406,6 +422,8 @@ void node_monitor::sample(const http_traffic& traffic) {
     parts_.host->tell_figures(sampler_.latest());
     show_figures(*console_, facts_.name, sampler_.latest(), board);
   }
+  for (const auto& fault : keyspace_faults_.update(faults_of_keyspaces(), std::chrono::steady_clock::now()))
+    log_.write(severity::warning, "node", fault.log_line());
   parts_.audit->flush();
   // Caches it now: a write that hangs later would block this read of the journal.
   if (board.founded)

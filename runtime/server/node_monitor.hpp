@@ -13,6 +13,7 @@
 #include "runtime/observe/measures.hpp"
 #include "runtime/observe/request_tracer.hpp"
 #include "runtime/recovery/node_storage.hpp"
+#include "runtime/server/actor_keyspaces.hpp"
 #include "runtime/server/actor_survey.hpp"
 #include "runtime/server/timed_reader.hpp"
 #include "runtime/storage/disk_watch.hpp"
@@ -123,6 +124,8 @@ private:
   [[nodiscard]] wire::Figures gauges(const status_board::contents& board);
   /// Empty while the disk hangs.
   [[nodiscard]] std::vector<std::pair<std::string, double>> machine_figures() const;
+  /// Empty until the node has caught up, since an old shard map may lack keyspaces.
+  [[nodiscard]] std::vector<keyspace_fault> faults_of_keyspaces() const;
   /// Empty without TLS.
   [[nodiscard]] std::vector<certificate_expiry> expiries(bool with_peer_certificates = true) const;
   /// Returns 0 if the disk has hung since the node got its cluster. \pre it has one
@@ -146,6 +149,7 @@ private:
   mutable shard_probe shard_probe_;
   request_tracer tracer_;
   figures_sampler sampler_;
+  lasting_keyspace_faults keyspace_faults_;
   mutable std::atomic<std::uint64_t> cluster_id_ = 0;  ///< 0 until `read_bootstrap` finds a cluster
   mutable std::mutex mutex_;                           ///< guards the next three, and reports to `tracer_`
   mutable store_figures stores_;

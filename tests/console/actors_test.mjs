@@ -24,7 +24,12 @@ function sample(seconds, consumer) {
     oldest_messages: [{actor: "stock", age_ms: 7000}],
     consumers: [{actor: "orders", name: consumer, lag_ms: lag}],
   });
-  return {at: 1000 * seconds, actors: [actor("orders", 1200), actor("stock", 0)], groups: [group(90_000), group(5)]};
+  return {
+    at: 1000 * seconds,
+    actors: [actor("orders", 1200), actor("stock", 0)],
+    groups: [group(90_000), group(5)],
+    keyspace_faults: [{keyspace: "sales", message: "the keyspace sales does not exist", remedy: "Create it."}],
+  };
 }
 
 export async function checkActorTables({page, check, expect, has, noFaults, attack, picture}) {
@@ -46,6 +51,9 @@ export async function checkActorTables({page, check, expect, has, noFaults, atta
       ["[data-consumer]", "orders|1 min 30 s"],
     ])
       expect((await cells(row)) === expected, `${row} is ${await cells(row)}`);
+  });
+  await check("a keyspace that cannot run its actors is named", async () => {
+    expect(await has("[data-keyspace-fault=sales]", "does not exist. Create it."), "the warning is missing");
   });
   await check("a consumer's name stays text", async () => {
     expect(await has("[data-consumer]", attack), "the name is missing");
