@@ -116,7 +116,7 @@ TEST_CASE("a header of quorate/ leads to every other supported one") {
 }
 
 TEST_CASE("the manual lists every supported header") {
-  const auto rows = lines_of(read_source("docs/guides/embedding.md").text);
+  const auto rows = lines_of(read_source("docs/reference/cpp.md").text);
   for (const std::filesystem::path header : entries_of("cmake/public_headers")) {
     const auto is_its_row = [&](const std::string& row) {
       return row.starts_with("| `" + header.parent_path().string() + "/` |") &&
