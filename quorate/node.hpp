@@ -145,7 +145,7 @@ public:
   /// confirms the call. Call it once, and never as part of an ordinary start.
   static void force_new_epoch(const std::filesystem::path& data_dir, const std::string& cluster_name);
   /// Lets the next start replay the log even if the results differ from the first execution. This may undo
-  /// acknowledged commands; see docs/guides/actors.md.
+  /// acknowledged commands; see docs/operations/recovery.md.
   static void accept_replay(const std::filesystem::path& data_dir);
 
 private:

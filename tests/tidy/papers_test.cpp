@@ -260,8 +260,9 @@ strings faults_of_citations(const tree& files) {
 bool is_user_page(const std::string& path) {
   static const std::set<std::string> for_developers{"docs/internals/reconfiguration.md",
                                                     "docs/internals/storage.md", "docs/internals/testing.md"};
-  return path == "README.md" || (is_page(path) && path.starts_with("docs/") &&
-                                 !path.starts_with("docs/upgrading") && !for_developers.contains(path));
+  return path == "README.md" ||
+         (is_page(path) && path.starts_with("docs/") && path.find("/upgrading") == std::string::npos &&
+          !for_developers.contains(path));
 }
 
 /// Lines of user pages that name a feature level, or a release that has a page docs/upgrading/from-VERSION.md.
