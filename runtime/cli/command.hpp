@@ -128,6 +128,7 @@ void add_import_command(command& root);
 void add_user_commands(command& root);
 void add_role_commands(command& root);
 void add_cert_commands(command& root);
+void add_new_command(command& root);
 void add_dev_command(command& root);
 void add_bench_command(command& root);
 void add_completion_command(command& root);

@@ -152,6 +152,13 @@ void print_result(bool as_json, const reply& response, const std::string& field)
     print_record({text_of(object, field)});
 }
 
+std::string shell_word(const std::string& text) {
+  std::string out = "'";
+  for (const auto c : text)
+    out += c == '\'' ? std::string{"'\\''"} : std::string{c};
+  return out + "'";
+}
+
 void print_note(std::string_view message) {
   std::fprintf(stderr, "quorate: %s\n", encoding::escape_controls(message, "\t\n\r").c_str());
 }

@@ -20,6 +20,9 @@ using table = std::vector<std::vector<std::string>>;
 /// control character or of invalid UTF-8 as \xHH. The shell's `printf %b` reverses this.
 [[nodiscard]] std::string escaped(std::string_view bytes);
 
+/// Quotes a text as one word for a POSIX shell.
+[[nodiscard]] std::string shell_word(const std::string& text);
+
 /// Removes the white space between the tokens of valid JSON and escapes the control characters that JSON
 /// allows in strings. Numbers and the order of fields stay as they are.
 [[nodiscard]] std::string compact_json(std::string_view text);

@@ -80,8 +80,9 @@ command all_commands() {
   add_under(root, "Backup and migration commands",
             {add_backup_commands, add_snapshot_commands, add_import_command});
   add_under(root, "Security commands", {add_user_commands, add_role_commands, add_cert_commands});
-  add_under(root, "Other commands",
-            {add_dev_command, add_bench_command, add_completion_command, add_version_and_help});
+  add_under(
+      root, "Other commands",
+      {add_new_command, add_dev_command, add_bench_command, add_completion_command, add_version_and_help});
   return root;
 }
 

@@ -61,6 +61,8 @@ struct ledger {
   int on(const Add& add, quorate::state& state) const {
     auto total = state.value<int>("total");
     total.put(total.get_or() + add.amount() * (release == "doubling" ? 2 : 1));
+    if (release == "random")
+      state.value<int>("process").put(::getpid());
     return total.get_or();
   }
   [[nodiscard]] int on(const Total&, const quorate::state& state) const {

@@ -1,0 +1,225 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/cli/dev_program.hpp"
+
+#include "runtime/cli/actor_diagnosis.hpp"
+#include "runtime/cli/dev_cluster.hpp"
+#include "runtime/cli/diagnosis.hpp"
+#include "runtime/cli/output.hpp"
+#include "runtime/cli/verbs.hpp"
+#include "runtime/shards/shard_limits.hpp"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+
+namespace quorate::cli {
+
+namespace {
+
+/// A build is complete when its file has not changed for this long.
+constexpr std::chrono::milliseconds build_settles_in{300};
+constexpr std::chrono::seconds node_restart_timeout{30};
+constexpr std::chrono::seconds actors_ready_timeout{30};
+constexpr std::chrono::seconds dev_survey_interval{2};
+/// Few enough to start at once, and enough to show code that assumes a single shard.
+constexpr std::uint32_t dev_shards = 4;
+
+/// Tells one build of a program from the next.
+struct build_stamp {
+  ino_t inode = 0;
+  off_t size = 0;
+  std::int64_t modified_ns = 0;
+
+  friend bool operator==(const build_stamp&, const build_stamp&) = default;
+};
+
+/// Returns nothing unless `file` is an executable file. A linker first removes it, and makes it executable last.
+std::optional<build_stamp> stamp_of(const std::string& file) {
+  struct stat status {};
+  if (::stat(file.c_str(), &status) != 0 || !S_ISREG(status.st_mode) || ::access(file.c_str(), X_OK) != 0)
+    return std::nullopt;
+  return build_stamp{status.st_ino, status.st_size,
+                     status.st_mtim.tv_sec * 1'000'000'000 + status.st_mtim.tv_nsec};
+}
+
+std::string program_path(const std::string& given) {
+  if (!stamp_of(given))
+    throw std::invalid_argument{"--program: \"" + given + "\" is not an executable file; build it first"};
+  return std::filesystem::absolute(given).lexically_normal();
+}
+
+bool is_enabled_actor(const nlohmann::json& actor) {
+  return actor.value("enabled_version", 0) >= actor.value("version", 0) &&
+         std::ranges::all_of(list_of(actor, "messages"),
+                             [](const nlohmann::json& message) { return message.value("enabled", false); });
+}
+
+/// Stopped nodes go first and together, because they may need each other for a majority.
+std::vector<dev_node*> take_next_to_restart(std::vector<dev_node*>& nodes) {
+  const auto running = std::ranges::stable_partition(nodes, [](dev_node* node) { return !node->runs(); });
+  const auto end = std::max(running.begin(), nodes.begin() + 1);
+  std::vector<dev_node*> next(nodes.begin(), end);
+  nodes.erase(nodes.begin(), end);
+  return next;
+}
+
+class program_session {
+public:
+  explicit program_session(const invocation& args)
+      : program_(program_path(args.text("--program"))), build_(stamp_of(program_)), cluster_(args, program_) {
+  }
+
+  /// Returns false, after printing why, if the cluster does not start.
+  bool start(bool as_json) {
+    if (!cluster_.check_program()) {
+      print_note(
+          "the program must take the options of node_runtime, by calling quorate::run_process in main");
+      return false;
+    }
+    const auto has_data = cluster_.directory().nodes() > 0;
+    if (!cluster_.restart(cluster_.nodes(), dev_start_timeout)) {
+      print_note(has_data ? "if the program no longer fits the data, " + reset_advice()
+                          : "the program must call quorate::run_process in main");
+      return false;
+    }
+    prepare_actors();
+    cluster_.print_instructions(as_json, "quorate actor list", {{"program", program_}});
+    print_note("when " + program_ + " is rebuilt, the nodes restart one by one");
+    return true;
+  }
+
+  [[noreturn]] void follow_builds() {
+    auto next_survey = std::chrono::steady_clock::now();
+    for (auto seen = build_;;) {
+      // Exits must not cut this short.
+      for (const auto until = std::chrono::steady_clock::now() + build_settles_in;
+           std::chrono::steady_clock::now() < until;)
+        cluster_.pause(build_settles_in);
+      if (cluster_.report_exits())
+        print_note("stopped nodes start again when the program is rebuilt, or touched");
+      if (const auto before = std::exchange(seen, stamp_of(program_));
+          seen && seen == before && seen != build_) {
+        build_ = seen;
+        roll_out();
+      } else if (std::chrono::steady_clock::now() >= next_survey) {
+        report_findings();
+        next_survey = std::chrono::steady_clock::now() + dev_survey_interval;
+      }
+    }
+  }
+
+private:
+  [[nodiscard]] std::string reset_advice() const {
+    return std::string{"run quorate dev again"} +
+           (cluster_.directory().is_temporary() ? "" : " with --reset") + " to start with empty data";
+  }
+
+  void roll_out() {
+    if (!cluster_.check_program())
+      return print_note("this build is not started");
+    print_note("the program has changed; restarting the nodes one by one");
+    for (auto old = cluster_.nodes(); !old.empty();) {
+      if (stamp_of(program_) != build_)
+        return print_note("the program has changed again; waiting for that build");
+      // It goes on if a node is not ready, which may be due to the old build, as after a handler that hangs.
+      cluster_.restart(take_next_to_restart(old), node_restart_timeout);
+      const auto has_failed = [&](dev_node* node) {
+        return !node->runs() && std::ranges::count(old, node) == 0;
+      };
+      if (std::ranges::any_of(cluster_.nodes(), has_failed))
+        return print_note(
+            "the restarts have stopped. Correct the program and rebuild it; if it no longer fits the data, " +
+            reset_advice());
+    }
+    reported_.clear();
+    prepare_actors();
+    std::string processes;
+    for (const auto* node : cluster_.nodes())
+      processes += ", " + node->name() + " pid " + std::to_string(node->id());
+    print_note("all nodes run the new build" + processes);
+  }
+
+  /// Creates the missing keyspaces, and waits until the actors can be called. A failure is printed, and the nodes go on.
+  void prepare_actors() try {
+    auto nodes = cluster_.settings(std::chrono::seconds{5}).cluster();
+    const auto until = std::chrono::steady_clock::now() + actors_ready_timeout;
+    for (auto awaited = advance_actors(nodes); !awaited.empty(); awaited = advance_actors(nodes)) {
+      if (std::chrono::steady_clock::now() > until)
+        return print_note(awaited + " is not ready; see quorate doctor");
+      cluster_.pause(std::chrono::milliseconds{100});
+    }
+  } catch (const cancelled&) {
+    throw;
+  } catch (const std::runtime_error& error) {
+    print_note(std::string{"the actors' keyspaces were not checked or created: "} + error.what());
+  }
+
+  /// Returns an actor or keyspace that is not ready, or an empty string.
+  std::string advance_actors(endpoints& nodes) const {
+    const auto actors = parse_object(ask(nodes, {"GET", "/actors"}).body);
+    const auto keyspaces = parse_keyspaces(parse_object(ask(nodes, {"GET", "/keyspaces"}).body));
+    std::string awaited;
+    std::set<std::string> named;
+    for (const auto& actor : list_of(actors, "actors")) {
+      if (!is_enabled_actor(actor))
+        awaited = "the actor " + text_of(actor, "name");
+      named.insert(text_of(actor, "keyspace"));
+    }
+    named.erase("");
+    for (const auto& name : named) {
+      const auto found = std::ranges::find(keyspaces, name, &keyspace_info::name);
+      if (found == keyspaces.end())
+        create_keyspace(nodes, name);
+      if (found == keyspaces.end() || !found->is_settled())
+        awaited = "the keyspace " + name;
+    }
+    return awaited;
+  }
+
+  void create_keyspace(endpoints& nodes, const std::string& name) const {
+    const nlohmann::json settings{
+        {"machine", actor_keyspace_machine},
+        {"shards", dev_shards},
+        {"replicas", std::min<std::size_t>(cluster_.size(), keyspace_defaults::replicas)}};
+    ask(nodes, {.method = "PUT",
+                .target = keyspace_path(name),
+                .body = settings.dump(),
+                .repeat = repetition::harmless});
+    print_note("created the keyspace " + name);
+  }
+
+  /// Prints those of the doctor's findings that point to a mistake in the program, once per build.
+  void report_findings() {
+    const auto reports = survey_cluster(cluster_.settings(std::chrono::seconds{1}));
+    auto findings = diagnose(reports, {.lag_batches = UINT64_MAX});
+    std::ranges::move(diagnose_actors(reports, std::chrono::milliseconds::max()),
+                      std::back_inserter(findings));
+    for (const auto& found : findings) {
+      if (found.check == "diverged" && reported_.insert(found.check).second)
+        print_note("the replicas differ: " + found.message +
+                   ". A build that changes what a command does must raise the class's version, and handlers "
+                   "must be deterministic. Correct that, or " +
+                   reset_advice());
+      else if ((found.check == "execution" || found.check == "actor_keyspace") &&
+               reported_.insert(found.check + found.keyspace).second)
+        print_note(found.message + ". " + found.remedy);
+    }
+  }
+
+  std::string program_;
+  std::optional<build_stamp> build_;  ///< the last one that was tried
+  dev_cluster cluster_;
+  std::set<std::string> reported_;
+};
+
+}  // namespace
+
+int run_dev_program(const invocation& args) {
+  program_session session{args};
+  if (!session.start(args.as_json()))
+    return failed;
+  session.follow_builds();
+}
+
+}  // namespace quorate::cli
