@@ -2,8 +2,10 @@
 // The store's processes: durable nodes, and a client that connects to QUORATE_ENDPOINTS.
 #include "checkout.hpp"
 
+#include <quorate/process.hpp>
+
+#include <array>
 #include <iostream>
-#include <unistd.h>
 
 using namespace store;
 using namespace std::chrono_literals;
@@ -43,18 +45,20 @@ std::string run_client(quorate::cluster_access& cluster, const std::vector<std::
                               " place ORDER NAME ITEM PRICE SECONDS | pay|cancel|status|result ORDER"};
 }
 
+/// Runs a node until SIGTERM. `arguments` are its config file, name and data directory.
+int run_node(const char* program, char** arguments) {
+  quorate::begin_process();
+  const std::array<const char*, 7> words{program,      "--config-file", arguments[0], "--node",
+                                         arguments[1], "--data-dir",    arguments[2]};
+  return quorate::run_process(words.size(), words.data(), {.actors = actors()});
+}
+
 int main(int argc, char** argv) try {
   const std::vector<std::string> args(argv + 1, argv + argc);
+  if (args.size() == 4 && args[0] == "node")
+    return run_node(argv[0], argv + 2);
   caf::actor_system_config config;
   caf::actor_system system{config.set("caf.scheduler.policy", "sharing")};
-  if (args.size() == 4 && args[0] == "node") {
-    const auto log = [](quorate::log_level, std::string_view line) { std::cerr << line << "\n"; };
-    const quorate::embedded_node node{
-        system, args[1], {.name = args[2], .data_dir = args[3], .on_log = log}, actors()};
-    while (!node.fatal_error())
-      sleep(1);
-    return 1;
-  }
   quorate::remote_cluster cluster{system};
   std::cout << run_client(cluster, args) << "\n";
   return 0;

@@ -2,6 +2,11 @@
 // The shop's processes: durable nodes, the mailer, and a client. The last two connect to QUORATE_ENDPOINTS.
 #include "orders.hpp"
 
+#include <quorate/process.hpp>
+
+#include <array>
+#include <atomic>
+#include <csignal>
 #include <iostream>
 #include <unistd.h>
 
@@ -9,20 +14,25 @@ using namespace shop;
 using namespace std::chrono_literals;
 
 /// A worker may do I/O. It can see an event twice, so a mail service would get `info.id` as an idempotency key.
-[[noreturn]] void run_mailer(quorate::cluster_access& cluster) {
+int run_mailer(quorate::cluster_access& cluster) {
+  static std::atomic<bool> is_stopping = false;
+  for (const auto signal : {SIGTERM, SIGINT})
+    std::signal(signal, [](int) { is_stopping = true; });
   std::cout << std::unitbuf;
   const caf::scoped_actor self{cluster.system()};
   const auto start = [&] { return cluster.consume<orders, Paid>("orders", "mailer", caf::actor{self}); };
-  for (auto started = start(); !started; sleep(1), started = start())
+  for (auto started = start(); !started && !is_stopping; sleep(1), started = start())
     std::cerr << quorate::error_message(started.error()) << "\n";
-  for (;;)
+  while (!is_stopping)
     self->receive(
         [](const Paid& paid, const quorate::event_info& info) {
           std::cout << "mail " + info.id + " to " + paid.customer + ": " + paid.order + " is paid\n";
         },
         [](const quorate::subscription_ended& end) {
           throw std::runtime_error{quorate::error_message(end.reason)};
-        });
+        },
+        caf::after(100ms) >> [] {});
+  return 0;
 }
 
 /// Places and pays an order, and returns how it has ended. The idempotency keys make it safe to run again.
@@ -47,23 +57,25 @@ int print(const caf::expected<Response>& response) {
   return 0;
 }
 
+/// Runs a node until SIGTERM. `arguments` are its config file, name and data directory.
+int run_node(const char* program, char** arguments) {
+  quorate::begin_process();
+  const std::array<const char*, 7> words{program,      "--config-file", arguments[0], "--node",
+                                         arguments[1], "--data-dir",    arguments[2]};
+  return quorate::run_process(words.size(), words.data(), {.actors = actors()});
+}
+
 int main(int argc, char** argv) try {
   const std::string_view verb = argc > 1 ? argv[1] : "";
+  if (verb == "node" && argc == 5)
+    return run_node(argv[0], argv + 2);
   caf::actor_system_config config;
   caf::actor_system system{config.set("caf.scheduler.policy", "sharing")};
-  if (verb == "node" && argc == 5) {
-    const auto log = [](quorate::log_level, std::string_view line) { std::cerr << line << "\n"; };
-    const quorate::embedded_node node{
-        system, argv[2], {.name = argv[3], .data_dir = argv[4], .on_log = log}, actors()};
-    while (!node.fatal_error())
-      sleep(1);
-    return 1;
-  }
   quorate::remote_cluster cluster{system};
   const auto book = cluster.actor<orders>("orders");
   const auto number = [&](int index) { return std::stoll(argv[index]); };
   if (verb == "mailer" && argc == 2)
-    run_mailer(cluster);
+    return run_mailer(cluster);
   if ((verb == "stock" || verb == "payments") && argc == 4)
     return print(cluster.call(cluster.actor<amounts>(argv[1]), Add{argv[2], number(3)}));
   if (verb == "place" && argc == 7)

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Nodes join a cluster that has users, but no TLS on its HTTP ports."""
+import functools
 import json
 import socket
 import struct
@@ -127,13 +128,9 @@ class PlainJoin(unittest.TestCase):
     def test_an_embedded_member_replaces_its_empty_disk_by_itself(self):
         settings = "replace_empty = true\ntimeouts { request = 60s, suspect = 3s, replace-empty = 3s }"
         with PlainCluster(3, settings) as cluster:
-            def start_embedded(node):
-                (cluster.path / "all.conf").write_text(cluster.config())
-                node.process = cluster.spawn(node.name, BUILD / "samples/checkout/checkout", "node",
-                                             "all.conf", node.name, node.directory)
-
+            program = BUILD / "tests/scenarios/actor_node/fragile_node"
             for node in cluster.nodes:
-                node.start = lambda node=node: start_embedded(node)
+                node.start = functools.partial(node.start, program=program, EMBEDDED="1")
             cluster.start_with_users().ok("PUT", "/kv/a", "1", cluster.admin)
             last = cluster.nodes[2].wipe()
             last.start()
