@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-# The Debian package of a node: `cpack` in the build folder. What develops with Quorate is not in it.
+# The Debian packages. `cpack` in the build folder writes that of a node, and the target `packages` also quorate-dev.
 set(files "${PROJECT_SOURCE_DIR}/samples")
 install(FILES "${files}/cloud/quorate@.service" "${files}/cloud/quorate-backup.service" "${files}/cloud/quorate-backup.timer"
   DESTINATION lib/systemd/system COMPONENT node EXCLUDE_FROM_ALL)
@@ -12,6 +12,22 @@ install(DIRECTORY DESTINATION /etc/quorate/certs COMPONENT node EXCLUDE_FROM_ALL
 set(debian "${PROJECT_SOURCE_DIR}/cmake/debian")
 install(FILES "${debian}/sysusers.conf" DESTINATION lib/sysusers.d RENAME quorate.conf COMPONENT node EXCLUDE_FROM_ALL)
 install(FILES "${debian}/copyright" DESTINATION share/doc/quorate COMPONENT node EXCLUDE_FROM_ALL)
+
+# quorate-dev has all that is installed without a component, and these. CAF gets a prefix of its own, because Debian's
+# libcaf-dev is another version.
+install(DIRECTORY "${caf_prefix}/include/caf" DESTINATION lib/quorate/caf/include COMPONENT dev EXCLUDE_FROM_ALL)
+cmake_path(SET caf_libraries NORMALIZE "${CAF_DIR}/../..")
+cmake_path(RELATIVE_PATH caf_libraries BASE_DIRECTORY "${caf_prefix}" OUTPUT_VARIABLE caf_library_folder)
+file(GLOB caf_files "${caf_libraries}/libcaf_*")
+install(FILES ${caf_files} DESTINATION "lib/quorate/caf/${caf_library_folder}" COMPONENT dev EXCLUDE_FROM_ALL)
+install(DIRECTORY "${CAF_DIR}/" DESTINATION "lib/quorate/caf/${caf_library_folder}/cmake/CAF" COMPONENT dev EXCLUDE_FROM_ALL)
+install(FILES "${debian}/copyright" DESTINATION share/doc/quorate-dev COMPONENT dev EXCLUDE_FROM_ALL)
+configure_file("${debian}/dev_config.cmake.in" CPackDevConfig.cmake @ONLY)
+add_custom_target(packages
+  COMMAND "${CMAKE_CPACK_COMMAND}"
+  COMMAND "${CMAKE_CPACK_COMMAND}" --config CPackDevConfig.cmake
+  USES_TERMINAL VERBATIM)
+add_dependencies(packages sdk)
 
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_NAME quorate)

@@ -15,6 +15,14 @@ install(CODE "
   include([[${CMAKE_CURRENT_LIST_DIR}/install_headers.cmake]])")
 install(FILES "${PROJECT_SOURCE_DIR}/LICENSE" DESTINATION include/quorate)
 
+# quorate-image, which packs a program into the container image.
+set(cloud "${PROJECT_SOURCE_DIR}/samples/cloud")
+install(PROGRAMS "${cloud}/quorate-image.sh" "${cloud}/image_root.sh" DESTINATION share/quorate/image)
+install(FILES "${cloud}/Containerfile" "${cloud}/standalone.conf" cmake/debian/copyright DESTINATION share/quorate/image)
+file(MAKE_DIRECTORY "${PROJECT_BINARY_DIR}/installed_links")
+file(CREATE_LINK ../share/quorate/image/quorate-image.sh "${PROJECT_BINARY_DIR}/installed_links/quorate-image" SYMBOLIC)
+install(DIRECTORY "${PROJECT_BINARY_DIR}/installed_links/" DESTINATION bin)
+
 install(EXPORT quorate NAMESPACE quorate:: DESTINATION lib/cmake/quorate FILE quorate-targets.cmake)
 configure_package_config_file("${PROJECT_SOURCE_DIR}/cmake/quorate-config.cmake.in"
   "${PROJECT_BINARY_DIR}/quorate-config.cmake" INSTALL_DESTINATION lib/cmake/quorate)

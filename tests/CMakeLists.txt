@@ -73,6 +73,9 @@ add_dependencies(samples_test node_programs map_reduce stream blob_node blob sch
 add_test(NAME package_test
   COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/package/run.sh" "${PROJECT_BINARY_DIR}" "${CMAKE_BUILD_TYPE}")
 
+# The package quorate-dev, with a project of `quorate new`.
+add_test(NAME dev_package_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/package/dev_package.py" "${PROJECT_BINARY_DIR}")
+
 # The downloads of cmake/setup.sh, against a local server.
 add_test(NAME setup_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/install/setup_test.py")
 

@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# Packs the image's file system from the two programs and this Debian system's libraries. cpack runs it.
+# Packs the image's file system from the two programs and this Debian system's libraries. cpack and quorate-image run it.
 set -euo pipefail
-(($# == 2)) || { echo "usage: $0 DIRECTORY_OF_THE_PROGRAMS ARCHIVE" >&2; exit 2; }
+(($# == 2 || $# == 3)) || { echo "usage: $0 DIRECTORY_OF_THE_PROGRAMS ARCHIVE [NODE_PROGRAM]" >&2; exit 2; }
 programs=$1
 archive=$2
+node=${3:-$programs/node_runtime}
 here=$(dirname "$(realpath "$0")")
 umask 022
 root=$(mktemp -d)
@@ -19,11 +20,12 @@ add_notices() {
   dpkg-query --status "$1" >"$root/var/lib/dpkg/status.d/${1%:*}"
 }
 
-install --strip "$programs"/{node_runtime,quorate} "$root/usr/bin"
+install --strip "$node" "$root/usr/bin/node_runtime"
+install --strip "$programs/quorate" "$root/usr/bin"
 ln -s ../../bin/node_runtime "$root/usr/libexec/quorate/etcd"
 ln -s ../../libexec/quorate/etcd "$root/usr/local/bin/etcd"
 
-linked=$(LC_ALL=C ldd "$programs"/{node_runtime,quorate})
+linked=$(LC_ALL=C ldd "$node" "$programs/quorate")
 if grep 'not found' <<<"$linked" >&2; then exit 1; fi
 loader=$(awk '/^\t\// { print $1; exit }' <<<"$linked")
 install -D "$loader" "$root$loader"
@@ -40,7 +42,10 @@ for package in ca-certificates $(dpkg-query --search "${patterns[@]}" | sed -n '
   add_notices "$package"
 done
 cp -r /usr/share/common-licenses "$root/usr/share"
-install -D -m 644 -t "$root/usr/share/doc/quorate" "$here/../../cmake/debian/copyright"
+# It lies beside this script in an installation.
+copyright=$here/copyright
+[[ -f $copyright ]] || copyright=$here/../../cmake/debian/copyright
+install -D -m 644 -t "$root/usr/share/doc/quorate" "$copyright"
 
 # The public roots only: this machine's own bundle may trust private CAs.
 mkdir -p "$root/etc/ssl/certs"

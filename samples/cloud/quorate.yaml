@@ -220,7 +220,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: "quorate-users-a34a9cce"
+  name: "quorate-users-c81836af"
   labels:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/instance: "quorate"

@@ -55,7 +55,7 @@ fi
 if command -v systemd-analyze >/dev/null; then
   mkdir -p "$place/unit"
   cp "$root"/usr/lib/systemd/system/quorate* "$place/unit"
-  sed -i "s|/usr/bin/|$root/usr/bin/|" "$place"/unit/*
+  sed -i "\|/usr/bin/env|! s|/usr/bin/|$root/usr/bin/|" "$place"/unit/*
   said=$(SYSTEMD_LOG_LEVEL=warning systemd-analyze verify --man=no "$place"/unit/quorate{@n1.service,-backup.timer,-backup.service} 2>&1 | grep 'quorate[@-]' || true)
   [[ -z $said ]] || fail "$said"
 fi
@@ -75,8 +75,9 @@ done
 
 # As systemd starts it: ready when it says so.
 start() {
-  local line
-  line=$(sed -n 's/ $QUORATE_OPTIONS//; s/^ExecStart=//p' "$root/usr/lib/systemd/system/quorate@.service" | sed "s|%i|$1|g; s|/usr/|$root/usr/|; s|=/etc/|=$root/etc/|; s|=/var/|=$root/var/|")
+  local script
+  script=$(sed -nE "s|%i|$1|g; s#=(-?)/(usr/bin/node|etc|var)#=\1$root/\2#g; s/^Environment=/export /p
+    s/^EnvironmentFile=-(.*)/[ ! -e \1 ] || . \1/p; s/^ExecStart=/exec /p" "$root/usr/lib/systemd/system/quorate@.service")
   mkdir -p "$root/var/lib/quorate"
   python3 - "$place/$1.notify" <<'END' &
 import socket, sys
@@ -87,7 +88,7 @@ sys.exit(0 if b"READY=1" in s.recv(4096) else 1)
 END
   local waits=$!
   for ((i = 0; i < 200; ++i)); do [[ ! -S $place/$1.notify ]] || break; sleep 0.02; done
-  NOTIFY_SOCKET=$place/$1.notify $line 2>>"$place/$1.log" &
+  NOTIFY_SOCKET=$place/$1.notify sh -c "$script" 2>>"$place/$1.log" &
   pids[${1#n}]=$!
   wait "$waits" || fail "$1 does not say that it is ready"
   rm -f "$place/$1.notify"
@@ -114,6 +115,15 @@ for n in 1 2 3; do
   start n$n
 done
 [[ $(ask incr upgrades) == 1 ]] || fail "it does not write"
+# A program of the user's takes the server's place, one node at a time.
+for n in 1 2 3; do
+  kill "${pids[n]}"
+  wait "${pids[n]}" || fail "n$n has not stopped well"
+  echo "QUORATE_PROGRAM=$build/samples/starter/starter" >"$root/etc/quorate/n$n.env"
+  start n$n
+done
+ask keyspace create seats --machine=services --shards=1 --wait=1m >/dev/null
+[[ $(ask actor call --keyspace=seats seats Owner '{"seat":"A1"}') == '"nobody"' ]] || fail "the unit does not run QUORATE_PROGRAM"
 kill "${pids[@]}"
 wait
 dpkg_in_root --remove quorate >>"$place/dpkg.log" 2>&1

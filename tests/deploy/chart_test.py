@@ -186,6 +186,10 @@ class ChartTest(unittest.TestCase):
         objects = render({"image.tag": "0.3.0", "restore.source": "/backups", "drain.when": "always"})
         self.assertNotRegex(json.dumps(objects), "--if-running|--restored")
 
+    def test_the_tag_of_a_users_program_is_not_taken_for_a_version(self) -> None:
+        values = {"image.tag": "0.1.0", "image.quorateVersion": "0.6.0", "restore.source": "/backups"}
+        self.assertIn("--restored", json.dumps(render(values)))
+
     def test_wrong_values_are_refused_by_name(self) -> None:
         for key, value, named in [("replicas", 5, "replicas"), ("replicaCount", 0, "replicaCount"),
                                   ("forceNewEpoch", "yes", "forceNewEpoch"), ("users.ca", [], "users/ca"),

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Builds the image with buildah, and runs it with runc."""
 import json
+import os
+import subprocess
 import tarfile
 import tempfile
 from pathlib import Path
@@ -9,22 +11,42 @@ import isolation
 from programs import CLOUD, PROGRAMS, output
 
 CONTEXT = Path("context").resolve()
+STARTER = PROGRAMS.parent / "samples/starter/starter"
+STARTER_CONTEXT = Path("starter-context.tar").resolve()
+STARTER_KEYSPACES = [{"name": name, "machine": "services", "shards": 2} for name in ("seats", "sales")]
+BUILDAH = ["buildah", "--root=/var/lib/images", "--runroot=/run/images", "--storage-driver=vfs"]
+BUILD = [*BUILDAH, "bud", "--isolation=chroot", "--pull-never"]
 
 
 def prepare_context() -> None:
     CONTEXT.mkdir()
     output(CLOUD / "image_root.sh", PROGRAMS, CONTEXT / "quorate-image.tar")
+    with open(STARTER_CONTEXT, "wb") as context:
+        subprocess.run([CLOUD / "quorate-image.sh", STARTER], stdout=context, check=True,
+                       env=os.environ | {"PATH": f"{PROGRAMS}:{os.environ['PATH']}"})
     # Packing needed dpkg's database. From here on, tools would leave their caches there.
     isolation.hide("/var/lib", "/var/cache")
 
 
 def build(tag: str, *options: str, file: Path = CLOUD / "Containerfile", repository: str = "quorate") -> Path:
     """Returns an archive like that of `docker save`."""
-    buildah = ["buildah", "--root=/var/lib/images", "--runroot=/run/images", "--storage-driver=vfs"]
-    archive = Path(f"image-{tag}.tar").resolve()
     name = f"localhost/{repository}:{tag}"
-    output(*buildah, "bud", "--isolation=chroot", "--pull-never", "-f", file, "-t", name, *options, CONTEXT)
-    output(*buildah, "push", name, f"docker-archive:{archive}:{name}")
+    output(*BUILD, "-f", file, "-t", name, *options, CONTEXT)
+    return save(name, f"image-{tag}.tar")
+
+
+def build_starter(tag: str) -> Path:
+    """The same for the project of `quorate new`, as localhost/starter."""
+    name = f"localhost/starter:{tag}"
+    with open(STARTER_CONTEXT, "rb") as context:
+        subprocess.run([*BUILD, "--quiet", "-t", name, "-"], stdin=context, stdout=subprocess.DEVNULL,
+                       check=True)
+    return save(name, "starter.tar")
+
+
+def save(name: str, file: str) -> Path:
+    archive = Path(file).resolve()
+    output(*BUILDAH, "push", name, f"docker-archive:{archive}:{name}")
     return archive
 
 

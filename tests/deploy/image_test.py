@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""The image without a configuration, as etcd, and with the commands of the Compose file."""
+"""The image without a configuration, with a user's program, as etcd, and with the commands of the Compose file."""
 import json
 import subprocess
 import unittest
@@ -47,6 +47,18 @@ class ImageTest(unittest.TestCase):
             self.assertEqual(node.wait(TIMEOUT_SECONDS), 0)
         self.assertEqual((data / "node").stat().st_uid, 900)
         self.assertRegex(Path("standalone.log").read_text(), " W .*can read and write all data")
+
+    def test_a_new_project_takes_the_place_of_node_runtime(self) -> None:
+        starter = image.Image(image.build_starter("default"))
+        self.assertEqual(starter.config, self.image.config)
+        words = starter.config["Entrypoint"] + starter.config["Cmd"]
+        node = self.start("starter", starter.command(words, [(starter.volume("own", "/data"), "/data", "rw")]))
+        self.wait_for_probe("starter", node, self.client("health"))
+        output(*self.client("keyspace", "create", "seats", "--machine=services", "--replicas=1", "--wait=1m"))
+        owner = output(*self.client("actor", "call", "--keyspace=seats", "seats", "Owner", '{"seat":"A1"}'))
+        self.assertEqual(owner, '"nobody"\n')
+        node.terminate()
+        self.assertEqual(node.wait(TIMEOUT_SECONDS), 0)
 
     def test_it_runs_as_kubeadms_etcd(self) -> None:
         as_root = image.Image(image.build("etcd", "--build-arg=RUN_AS=0", "--build-arg=DEBIAN_RELEASE=13"))

@@ -12,6 +12,7 @@ from typing import Any
 import yaml
 
 import addons
+import image
 import kubeadm
 import kubernetes
 from programs import CLOUD, PROGRAMS, ROOT, output, print_tails, spawn, wait_until
@@ -84,6 +85,21 @@ class KubeletTest(unittest.TestCase):
                 release.apply({"restore.source": "s3://bucket/prod"})
             with release.under_load("back up again"):
                 release.run_cron_job("quorate-backup")
+
+    def test_a_new_project(self) -> None:
+        with namespace("own") as release:
+            release.apply({"image.repository": "localhost/starter", "shutdownDelaySeconds": 0,
+                           "keyspaces": release.values["keyspaces"] + image.STARTER_KEYSPACES})
+            for keyspace in image.STARTER_KEYSPACES:
+                release.cli("keyspace", "show", keyspace["name"], "--wait=5m")
+            release.cli("workflow", "start", "sale", '{"id":"o1","seat":"A1","buyer":"ada"}')
+            with release.under_load("roll with an open run"):
+                pods = release.pods()
+                release.kubectl("rollout", "restart", "statefulset/quorate")
+                release.wait_until_ready()
+                self.assertFalse(pods.items() & release.pods().items())
+            release.cli("workflow", "signal", "sale", "Pay", '{"id":"o1"}')
+            self.assertEqual(release.cli("workflow", "result", "sale", "o1"), '"sold"\n')
 
     def test_disasters_with_a_backup_volume(self) -> None:
         with namespace("disasters") as release:

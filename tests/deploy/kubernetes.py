@@ -145,12 +145,13 @@ def wait_for_command(*command: object) -> None:
 
 
 def start(tag: str) -> None:
-    """Returns when pods of the image localhost/quorate:`tag` can run."""
+    """Returns when pods of the images localhost/quorate:`tag` and localhost/starter:`tag` can run."""
     image.prepare_context()
     shutil.copy("/bin/sleep", image.CONTEXT)
     pause = image.CONTEXT / "pause"
     pause.write_text(f'FROM localhost/quorate:{tag}\nCOPY sleep /\nENTRYPOINT ["/sleep"]\nCMD ["infinity"]\n')
-    images = [image.build(tag), image.build("pause", file=pause), kubeadm.build_image()]
+    images = [image.build(tag), image.build("pause", file=pause), kubeadm.build_image(),
+              image.build_starter(tag)]
     prepare_machine()
     write_credentials()
     kubeadm.write_static_pod(ADDRESS, SOCKET)

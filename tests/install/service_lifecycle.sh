@@ -71,6 +71,14 @@ has_property ExecMainStatus 2
 rm /etc/quorate/n1.env
 systemctl start quorate@n1
 
+echo "QUORATE_PROGRAM takes the server's place"
+install /usr/bin/node_runtime /usr/local/bin/shop
+echo QUORATE_PROGRAM=/usr/local/bin/shop >/etc/quorate/n1.env
+systemctl restart quorate@n1
+[[ $(<"/proc/$(property MainPID)/comm") == shop ]]
+all_nodes_return hello
+rm /etc/quorate/n1.env
+
 echo "An upgrade restarts only the running nodes"
 pid=$(property MainPID)
 systemctl stop quorate@n3

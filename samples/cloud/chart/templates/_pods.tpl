@@ -83,7 +83,7 @@ annotations:
     {{- end }}
 {{- end }}
 
-{{- /* Whether the tag names a version before 0.4, which lacks `member trim --if-running` and `health --restored`. */}}
+{{- /* Whether the image has a version before 0.4, which lacks `member trim --if-running` and `health --restored`. */}}
 {{- define "quorate.earlierImage" -}}
-{{ if regexMatch "^v?0\\.[0-3]([^0-9]|$)" (toString .Values.image.tag) }}true{{ end }}
+{{ if regexMatch "^v?0\\.[0-3]([^0-9]|$)" (toString (.Values.image.quorateVersion | default .Values.image.tag)) }}true{{ end }}
 {{- end }}
