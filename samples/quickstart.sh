@@ -413,7 +413,7 @@ else
 Next steps:
    samples/quickstart.sh --keep   run again, keep the cluster up, and print curl commands to try
    tests/run.sh                   build and run the quick tests
-   docs/tutorial/tutorial.md               write a replicated actor of your own
+   docs/tutorial/first-actor.md            write a replicated actor of your own
    README.md                      overview and links to the manual
 TEXT
 fi

@@ -7,7 +7,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 FENCE = re.compile(
-    r"^(?: *<!-- (?P<marker>not run|from|needs):(?P<argument>[^\n]*)-->\n)?"
+    r"^(?: *<!-- (?P<marker>not run|from|needs|tutorial):(?P<argument>[^\n]*)-->\n)?"
     r" *```(?P<language>[^\n`]*)\n(?P<code>.*?)^ *```$",
     re.MULTILINE | re.DOTALL,
 )
@@ -23,7 +23,7 @@ class Block:
 
     @property
     def runnable(self) -> bool:
-        return self.language == "sh" and "not run" not in self.markers
+        return self.language == "sh" and not {"not run", "tutorial"} & set(self.markers)
 
 
 def manual() -> list[Path]:
@@ -34,7 +34,8 @@ def parse(text: str) -> list[Block]:
     blocks: list[Block] = []
     previous_end = 0
     for match in FENCE.finditer(text):
-        code = textwrap.dedent(match["code"])
+        # The first column of a diff is not indentation.
+        code = match["code"] if match["language"] == "diff" else textwrap.dedent(match["code"])
         adjacent = not text[previous_end:match.start()].strip()
         if match["language"] == "text" and adjacent and blocks and blocks[-1].language == "sh":
             blocks[-1].expected = code

@@ -9,6 +9,7 @@ Each page gets its own directory, shell and three-node TLS cluster on free ports
   <!-- not run: REASON -->    on the line before a block, exempts it
   <!-- needs: PROGRAM -->     skips the block if the program is not installed
   <!-- from: PATH -->         names the source file that a ```cpp or ```python block quotes
+  <!-- tutorial: FILE -->     leaves the block to tests/package/tutorial.py, as does <!-- tutorial: run -->
 """
 import argparse
 import os
@@ -41,8 +42,7 @@ class Result:
 def check_text(page: Path, blocks: list[pages.Block], build: Path) -> list[str]:
     faults = pages.check_markers(blocks)
     for block in blocks:
-        # tests/package/run.sh compiles the tutorial's own files.
-        is_cpp_quote = block.language == "cpp" and (page.name != "tutorial.md" or block.markers)
+        is_cpp_quote = block.language == "cpp" and "tutorial" not in block.markers
         if is_cpp_quote or (block.language == "python" and "from" in block.markers):
             faults += snippets.check_snippet(block)
     if page.name == "cli.md":

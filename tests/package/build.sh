@@ -65,11 +65,11 @@ install_and_move() {
   mv -T "$work/prefix" "$work/moved"
 }
 
-# The tutorial's code blocks are files.
+# The project of `quorate new`, with the changes that the manual makes to it.
 build_tutorial() {
   local blocks=$work/blocks
   rm -rf "$blocks"
-  "$here/blocks.py" "$root/docs/tutorial/tutorial.md" "$blocks"
+  "$here/tutorial.py" write "$work/moved/bin/quorate" "$blocks"
   project tutorial "$blocks"
 }
 
@@ -84,6 +84,11 @@ build_release() {
 build_fetched() {
   CMAKE_PREFIX_PATH='' configure fetched "$here/fetched" -DURL="file://$root" -DCOMMIT="$(git -C "$root" rev-parse HEAD)"
   quietly cmake --build "$work/fetched" --target compose cluster
+  rm -rf "$work/new"
+  "$work/moved/bin/quorate" new shop --dir="$work/new" >/dev/null
+  CMAKE_PREFIX_PATH='' configure fetched_new "$work/new" -DQUORATE_GIT_REPOSITORY="file://$root" \
+    -DQUORATE_GIT_TAG="$(git -C "$root" rev-parse HEAD)"
+  quietly cmake --build "$work/fetched_new" --target shop shop_test
 }
 
 # Neither way to the shared client may need CAF.

@@ -61,7 +61,7 @@ fi
 
 # The core needs none of a durable node's libraries; build.sh has hidden RocksDB from the counter.
 [[ ! -e $work/counter/durable_counter ]]
-for program in counter/counter counter/counter_test tutorial/hall_client tutorial/hall_test; do
+for program in counter/counter counter/counter_test tutorial/mailer tutorial/hall_test; do
   needed=$(readelf -d "$work/$program" | grep NEEDED)
   if grep -E 'rocksdb|nghttp2|wslay|yaml-cpp' <<<"$needed"; then
     echo "$program needs the libraries of a durable node"
@@ -78,49 +78,54 @@ if grep -r 'find_package(quorate [0-9]' "$source"/samples/*/CMakeLists.txt "$sou
   exit 1
 fi
 
-# The tutorial, on free ports.
+# The tutorial.
 "$work/tutorial/hall_test"
-cp "$work/sources/tutorial/hall.conf" "$place/"
+(cd "$place" && exec "$work/moved/bin/quorate" --json dev --program="$work/tutorial/hall" >dev.json) &
+nodes+=($!)
+until [[ -s $place/dev.json ]]; do
+  kill -0 "${nodes[0]}"
+  sleep 0.1
+done
+endpoints=$(jq --raw-output .endpoints "$place/dev.json")
+env -i QUORATE_ENDPOINTS="$endpoints" "$work/tutorial/mailer" >"$place/mails" &
+nodes+=($!)
+env -i PATH="$work/moved/bin:$PATH" QUORATE_ENDPOINTS="$endpoints" "$here/tutorial.py" run "$place"
+curl -fsS -d '{"cents":5}' "${endpoints%%,*}/actors/refunds/Refund"
+grep -qx "seat B2 for bob" "$place/mails"
+QUORATE_ENDPOINTS=$endpoints "$here/shared_client.sh" "$work"
+
+# The manual's embedded node, on free ports.
 ports=($(python3 - <<'END'
 import socket
-open_ones = [socket.socket() for _ in range(9)]
+open_ones = [socket.socket() for _ in range(5)]
 for s in open_ones:
     s.bind(("127.0.0.1", 0))
 print(*(s.getsockname()[1] for s in open_ones))
 END
 ))
-for i in 0 1 2; do
-  sed -i "s/730$((i + 1))/${ports[2 * i]}/; s/830$((i + 1))/${ports[2 * i + 1]}/" "$place/hall.conf"
-done
-for n in n1 n2 n3; do
-  "$work/tutorial/hall_node" "$place/hall.conf" $n "$place/data-$n" 2>"$place/$n.log" &
-  nodes+=($!)
-done
-for i in 1 3 5; do
-  for ((tries = 0; tries < 300; ++tries)); do
-    ! curl -fsS -o /dev/null "http://127.0.0.1:${ports[i]}/healthz" 2>/dev/null || break
-    sleep 0.1
-  done
-done
-QUORATE_ENDPOINTS=http://127.0.0.1:${ports[1]} "$here/shared_client.sh" "$work"
-buy() {
-  env -i QUORATE_ENDPOINTS="http://127.0.0.1:${ports[1]},http://127.0.0.1:${ports[3]}" "$work/tutorial/hall_client" "$1"
+cat >"$place/hall.conf" <<END
+cluster {
+  name = "hall"
+  nodes = [{ name = "n1", host = "127.0.0.1", port = ${ports[0]}, http = "127.0.0.1:${ports[1]}" }]
+  keyspaces = [{ name = "seats", shards = 1, replicas = 1, machine = "services" }]
 }
-[[ $(buy bob) == "seat 7 belongs to bob" ]]
-kill -9 "${nodes[0]}"
-[[ $(buy carol) == $'seat 7 is sold\nseat 7 belongs to bob' ]]
-[[ $(curl -fsS "http://127.0.0.1:${ports[3]}/actors/seats/Refund?wait=true" -d '{"seat":7}') == '"bob"' ]]
-[[ $(buy carol) == "seat 7 belongs to carol" ]]
+END
+"$work/tutorial/hall_node" "$place/hall.conf" n1 "$place/data-n1" 2>"$place/n1.log" &
+nodes+=($!)
+curl -fsS --retry 60 --retry-delay 1 --retry-all-errors -d '{"seat":"A1"}' \
+  "http://127.0.0.1:${ports[1]}/keyspaces/seats/actors/seats/Owner" 2>/dev/null | grep nobody
+kill "${nodes[-1]}"
+wait "${nodes[-1]}"
 
 # A program that constructs a running_node itself serves the etcd API.
 cat >"$place/own.conf" <<END
 cluster {
   name = "own"
-  nodes = [{ name = "n1", host = "127.0.0.1", port = ${ports[6]}, http = "127.0.0.1:${ports[7]}", etcd = "127.0.0.1:${ports[8]}" }]
+  nodes = [{ name = "n1", host = "127.0.0.1", port = ${ports[2]}, http = "127.0.0.1:${ports[3]}", etcd = "127.0.0.1:${ports[4]}" }]
 }
 END
 "$work/released_paths/own_running_node" "$place/own.conf" "$place/own" \
-  "curl -fsS --retry 60 --retry-delay 1 http://127.0.0.1:${ports[8]}/v3/kv/put -d '{\"key\":\"aw==\"}'" | grep '"revision"'
+  "curl -fsS --retry 60 --retry-delay 1 http://127.0.0.1:${ports[4]}/v3/kv/put -d '{\"key\":\"aw==\"}'" | grep '"revision"'
 
 # What is missing of a message type is one sentence, which names the type.
 nameless() {
@@ -175,6 +180,8 @@ require() {
 require fetched "FetchContent and the samples of earlier releases"
 "$work/fetched/compose" | grep "n1 is back and counts 31"
 "$work/fetched/cluster"
+"$work/fetched_new/shop_test"
+"$work/fetched_new/shop" --version
 
 for release in 0d2d66a 95101da 154213a 9d0d5fa 4716c50 22c6551; do
   require "$release" "the samples of release $release"
