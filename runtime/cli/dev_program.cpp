@@ -57,8 +57,9 @@ bool is_enabled_actor(const nlohmann::json& actor) {
 
 /// Stopped nodes go first and together, because they may need each other for a majority.
 std::vector<dev_node*> take_next_to_restart(std::vector<dev_node*>& nodes) {
-  const auto running = std::ranges::stable_partition(nodes, [](dev_node* node) { return !node->runs(); });
-  const auto end = std::max(running.begin(), nodes.begin() + 1);
+  const auto running =
+      std::stable_partition(nodes.begin(), nodes.end(), [](dev_node* node) { return !node->runs(); });
+  const auto end = std::max(running, nodes.begin() + 1);
   std::vector<dev_node*> next(nodes.begin(), end);
   nodes.erase(nodes.begin(), end);
   return next;
