@@ -6,7 +6,7 @@ set(changelog "${share}/doc/${CPACK_PACKAGE_NAME}/changelog")
 string(TIMESTAMP date "%a, %d %b %Y %H:%M:%S +0000" UTC)
 file(WRITE "${changelog}" "quorate (${CPACK_PACKAGE_VERSION}) unstable; urgency=medium
 
-  * Release ${CPACK_PACKAGE_VERSION}. See docs/operations/upgrading.md in the source before upgrading.
+  * Release ${CPACK_PACKAGE_VERSION}. Before upgrading, see docs/operations/upgrading.md.
 
  -- ${CPACK_PACKAGE_CONTACT}  ${date}
 ")
