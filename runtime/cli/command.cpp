@@ -9,6 +9,7 @@
 #include <array>
 #include <charconv>
 #include <cstdlib>
+#include <filesystem>
 
 namespace quorate::cli {
 
@@ -154,6 +155,14 @@ std::string invocation::text(const std::string& name) const {
 
 std::uint64_t invocation::number(const std::string& name) const {
   return has(name) ? std::stoull(text(name)) : 0;
+}
+
+std::string invocation::path(const std::string& name) const {
+  const auto given = text(name);
+  const auto* home = std::getenv("HOME");
+  std::error_code ignored;
+  const auto is_home = (given == "~" || given.starts_with("~/")) && !std::filesystem::exists(given, ignored);
+  return is_home && home != nullptr ? home + given.substr(1) : given;
 }
 
 std::string invocation::utf8(const std::string& name) const {

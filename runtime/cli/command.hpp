@@ -71,6 +71,8 @@ struct invocation {
   [[nodiscard]] std::vector<std::string> list(const std::string& name) const;
   [[nodiscard]] std::string text(const std::string& name) const;
   [[nodiscard]] std::uint64_t number(const std::string& name) const;
+  /// Returns a file name. A shell leaves the ~ in --dir=~/x, so this expands it, unless that file exists.
+  [[nodiscard]] std::string path(const std::string& name) const;
   /// Returns a value for a JSON string. Throws std::invalid_argument if it is not UTF-8.
   [[nodiscard]] std::string utf8(const std::string& name) const;
   /// Returns a value as one segment of a path. Throws std::invalid_argument if it is empty.

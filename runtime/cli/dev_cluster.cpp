@@ -45,7 +45,7 @@ void stop_nodes(const std::vector<dev_node*>& nodes) {
 }  // namespace
 
 dev_cluster::dev_cluster(const invocation& args, std::string program)
-    : program_(std::move(program)), directory_(args.text("--dir")) {
+    : program_(std::move(program)), directory_(args.path("--dir")) {
   std::signal(SIGCHLD, SIG_DFL);
   const auto existing = directory_.nodes();
   const auto has_certificates = std::filesystem::exists(directory_.curl_config());
@@ -53,8 +53,9 @@ dev_cluster::dev_cluster(const invocation& args, std::string program)
   tls_ = has_certificates || args.has("--tls");
   if (existing > 0 && !args.has("--reset") && (count != existing || tls_ != has_certificates))
     throw std::invalid_argument{
-        args.text("--dir") + " holds a cluster of " + std::to_string(existing) +
-        " nodes: omit --nodes and --tls, choose another --dir, or erase it with --reset"};
+        args.text("--dir") + " holds a cluster of " + std::to_string(existing) + " nodes " +
+        (has_certificates ? "with" : "without") +
+        " TLS: omit --nodes and --tls, choose another --dir, or erase it with --reset"};
   for (std::uint64_t i = 0; i < count; ++i) {
     const auto name = dev_directory::node_name(i);
     nodes_.emplace_back(name, directory_.log_of(name)).http_port =
@@ -164,7 +165,8 @@ bool dev_cluster::is_ready(const dev_node& node) const {
   }
 }
 
-bool dev_cluster::restart(const std::vector<dev_node*>& nodes, std::chrono::seconds timeout) {
+bool dev_cluster::restart(const std::vector<dev_node*>& nodes, std::chrono::seconds timeout,
+                          const std::function<void()>& meanwhile) {
   stop_nodes(nodes);
   for (auto* node : nodes)
     node->start(signals_,
@@ -177,6 +179,7 @@ bool dev_cluster::restart(const std::vector<dev_node*>& nodes, std::chrono::seco
       pause(dev_poll);
       if (report_exits(&progress))
         return false;
+      meanwhile();
       if (std::chrono::steady_clock::now() > until) {
         progress.clear();
         print_note(node->name() + " did not become ready");

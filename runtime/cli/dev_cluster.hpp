@@ -40,8 +40,11 @@ public:
   /// Runs the program with --check-config. If that fails, it prints why and returns false.
   [[nodiscard]] bool check_program();
   /// Stops those of `nodes` that run, starts all, and waits until they are ready. If the time is up or any node exits first, it
-  /// prints why and returns false.
-  bool restart(const std::vector<dev_node*>& nodes, std::chrono::seconds timeout);
+  /// prints why and returns false. It keeps calling `meanwhile`.
+  bool restart(
+      const std::vector<dev_node*>& nodes, std::chrono::seconds timeout,
+      const std::function<void()>& meanwhile = [] {});
+  [[nodiscard]] bool is_ready(const dev_node& node) const;
   /// Prints each node that has exited since the last call, and returns whether there was one. It first clears `shown`.
   bool report_exits(progress_line* shown = nullptr);
   /// Returns early when a node exits.
@@ -54,7 +57,6 @@ private:
   [[nodiscard]] std::uint16_t take_port(std::uint64_t first, bool exactly);
   [[nodiscard]] std::string url_of(std::uint16_t port) const;
   [[nodiscard]] std::string urls_of(std::uint16_t dev_node::*port) const;
-  [[nodiscard]] bool is_ready(const dev_node& node) const;
   void write_config(const std::string& protocol) const;
   void create_certificates() const;
 

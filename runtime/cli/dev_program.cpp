@@ -68,7 +68,7 @@ std::vector<dev_node*> take_next_to_restart(std::vector<dev_node*>& nodes) {
 class program_session {
 public:
   explicit program_session(const invocation& args)
-      : program_(program_path(args.text("--program"))), build_(stamp_of(program_)), cluster_(args, program_) {
+      : program_(program_path(args.path("--program"))), build_(stamp_of(program_)), cluster_(args, program_) {
   }
 
   /// Returns false, after printing why, if the cluster does not start.
@@ -91,22 +91,23 @@ public:
   }
 
   [[noreturn]] void follow_builds() {
-    auto next_survey = std::chrono::steady_clock::now();
     for (auto seen = build_;;) {
       // Exits must not cut this short.
       for (const auto until = std::chrono::steady_clock::now() + build_settles_in;
            std::chrono::steady_clock::now() < until;)
         cluster_.pause(build_settles_in);
+      if (const auto& folder = cluster_.directory(); !std::filesystem::exists(folder.config()))
+        throw std::runtime_error{
+            "the data in " + folder.path().string() +
+            " was deleted, so the nodes are stopped; choose a --dir outside the build folder"};
       if (cluster_.report_exits())
         print_note("stopped nodes start again when the program is rebuilt, or touched");
-      if (const auto before = std::exchange(seen, stamp_of(program_));
-          seen && seen == before && seen != build_) {
+      const auto before = std::exchange(seen, stamp_of(program_));
+      if (seen && seen == before && seen != build_) {
         build_ = seen;
         roll_out();
-      } else if (std::chrono::steady_clock::now() >= next_survey) {
-        report_findings();
-        next_survey = std::chrono::steady_clock::now() + dev_survey_interval;
       }
+      report_findings();
     }
   }
 
@@ -120,25 +121,57 @@ private:
     if (!cluster_.check_program())
       return print_note("this build is not started");
     print_note("the program has changed; restarting the nodes one by one");
-    for (auto old = cluster_.nodes(); !old.empty();) {
-      if (stamp_of(program_) != build_)
-        return print_note("the program has changed again; waiting for that build");
-      // It goes on if a node is not ready, which may be due to the old build, as after a handler that hangs.
-      cluster_.restart(take_next_to_restart(old), node_restart_timeout);
-      const auto has_failed = [&](dev_node* node) {
-        return !node->runs() && std::ranges::count(old, node) == 0;
-      };
-      if (std::ranges::any_of(cluster_.nodes(), has_failed))
-        return print_note(
-            "the restarts have stopped. Correct the program and rebuild it; if it no longer fits the data, " +
-            reset_advice());
+    reported_earlier_ = std::exchange(reported_, {});
+    old_nodes_ = cluster_.nodes();
+    std::vector<dev_node*> unready;
+    while (!old_nodes_.empty()) {
+      // A node forgets at its restart that it has diverged.
+      next_survey_ = {};
+      report_findings();
+      const auto next = take_next_to_restart(old_nodes_);
+      const auto result = restart_with_new_build(next);
+      if (result == restart_result::abandoned)
+        return;
+      if (result == restart_result::unready)
+        unready.insert(unready.end(), next.begin(), next.end());
     }
-    reported_.clear();
+    // The old build may have been the cause: its handler hung, or its results put these nodes in quarantine.
+    for (auto* node : unready)
+      if (!cluster_.is_ready(*node) && restart_with_new_build({node}) == restart_result::abandoned)
+        return;
     prepare_actors();
     std::string processes;
     for (const auto* node : cluster_.nodes())
-      processes += ", " + node->name() + " pid " + std::to_string(node->id());
+      processes += ", " + node->name() + " pid " + std::to_string(node->id()) +
+                   (cluster_.is_ready(*node) ? "" : " (not ready)");
     print_note("all nodes run the new build" + processes);
+  }
+
+  enum class restart_result : std::uint8_t { ready, unready, abandoned };
+
+  restart_result restart_with_new_build(const std::vector<dev_node*>& nodes) {
+    if (stamp_of(program_) != build_) {
+      print_note("the program has changed again; waiting for that build");
+      return restart_result::abandoned;
+    }
+    if (cluster_.restart(nodes, node_restart_timeout, [this] { report_findings(); }))
+      return restart_result::ready;
+    for (const auto* node : cluster_.nodes()) {
+      if (node->runs())
+        continue;
+      if (!has_old_build(node->name())) {
+        print_note(
+            "the restarts have stopped. Correct the program and rebuild it; if it no longer fits the data, " +
+            reset_advice());
+        return restart_result::abandoned;
+      }
+      print_note(node->name() + " still had the earlier build");
+    }
+    return restart_result::unready;
+  }
+
+  [[nodiscard]] bool has_old_build(const std::string& node) const {
+    return std::ranges::count(old_nodes_, node, &dev_node::name) > 0;
   }
 
   /// Creates the missing keyspaces, and waits until the actors can be called. A failure is printed, and the nodes go on.
@@ -190,20 +223,29 @@ private:
     print_note("created the keyspace " + name);
   }
 
-  /// Prints those of the doctor's findings that point to a mistake in the program, once per build.
+  /// Prints those of the doctor's findings that point to a mistake in the present build, each once.
   void report_findings() {
+    if (std::chrono::steady_clock::now() < next_survey_)
+      return;
     const auto reports = survey_cluster(cluster_.settings(std::chrono::seconds{1}));
+    next_survey_ = std::chrono::steady_clock::now() + dev_survey_interval;
     auto findings = diagnose(reports, {.lag_batches = UINT64_MAX});
     std::ranges::move(diagnose_actors(reports, std::chrono::milliseconds::max()),
                       std::back_inserter(findings));
     for (const auto& found : findings) {
-      if (found.check == "diverged" && reported_.insert(found.check).second)
-        print_note("the replicas differ: " + found.message +
-                   ". A build that changes what a command does must raise the class's version, and handlers "
-                   "must be deterministic. Correct that, or " +
-                   reset_advice());
-      else if ((found.check == "execution" || found.check == "actor_keyspace") &&
-               reported_.insert(found.check + found.keyspace).second)
+      // A missing keyspace is a warning, and is created after the restarts.
+      const auto is_relevant = found.check == "diverged" || found.check == "execution" ||
+                               (found.check == "actor_keyspace" && !found.is_warning);
+      const auto is_stale = has_old_build(found.node) && reported_earlier_.contains(found.check);
+      if (!is_relevant || is_stale || !reported_.insert(found.check).second)
+        continue;
+      if (found.check == "diverged")
+        print_note(
+            "the replicas differ: " + found.message +
+            ". A build that changes what a command does must raise the class's version, and handlers must be "
+            "deterministic. Correct that. The data may stay different, so " +
+            reset_advice());
+      else
         print_note(found.message + ". " + found.remedy);
     }
   }
@@ -211,7 +253,10 @@ private:
   std::string program_;
   std::optional<build_stamp> build_;  ///< the last one that was tried
   dev_cluster cluster_;
-  std::set<std::string> reported_;
+  std::vector<dev_node*> old_nodes_;        ///< not yet restarted with `build_`
+  std::set<std::string> reported_;          ///< the checks that were printed for `build_`
+  std::set<std::string> reported_earlier_;  ///< and for the build before it
+  std::chrono::steady_clock::time_point next_survey_;
 };
 
 }  // namespace

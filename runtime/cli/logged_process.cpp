@@ -26,9 +26,11 @@ constexpr off_t last_bytes_max = 16'384;
 void logged_process::start(const caught_signals& signals, std::vector<std::string> words) {
   ENSURE(id_ == 0, "a running process is started again");
   const owned_descriptor log{::open(log_.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600)};
+  if (log.get() < 0)
+    throw_system_error(log_.string() + " cannot be opened");
   log_start_ = ::lseek(log.get(), 0, SEEK_END);
   const auto parent = ::getpid();
-  const auto child = log.get() < 0 ? -1 : ::fork();
+  const auto child = ::fork();
   if (child < 0)
     throw_system_error(name_ + " cannot be started");
   id_ = child;

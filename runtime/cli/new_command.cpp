@@ -87,9 +87,9 @@ std::vector<std::string> write_project(const std::filesystem::path& folder, cons
 int run_new(const invocation& args) {
   const auto name = args.text("name");
   check_project_name(name);
-  if (args.has("--dir") && args.text("--dir").empty())
-    throw std::invalid_argument{"--dir must not be empty"};
-  const auto folder = args.has("--dir") ? args.text("--dir") : name;
+  const auto folder = args.has("--dir") ? args.path("--dir") : name;
+  if (folder.empty() || folder.starts_with('-'))
+    throw std::invalid_argument{"--dir needs the name of a directory"};
   const auto files = write_project(folder, name);
   if (args.as_json()) {
     print_object({{"name", name}, {"directory", folder}, {"files", files}});

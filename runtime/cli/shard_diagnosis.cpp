@@ -115,7 +115,7 @@ public:
       keyspace_ = keyspace;
       fail("diverged", name,
            "the state of " + name + " differs from other members in " + shards_text(shards, keyspace),
-           "Start all members, so that a majority can decide which state is right. Look for a "
+           "If a member is down, start it, so that a majority can decide which state is right. Look for a "
            "nondeterministic handler, a different build or a faulty disk.");
     }
     for (const auto& [keyspace, shards] : quarantined) {

@@ -19,6 +19,7 @@ fi
 (($# == 1)) || refuse "it takes one program; see --help"
 [[ -f $1 && -x $1 ]] || refuse "$1 is not an executable file"
 [[ $(head -c 4 -- "$1" | tr -d '\0') == $'\x7fELF' ]] || refuse "$1 is not a compiled program, and the image has no shell"
+grep -qaF -e --check-config -- "$1" || refuse "$1 is not a node: its main must call quorate::run_process"
 [[ ! -t 1 ]] || refuse "the output is an archive; pipe it into: docker build -t NAME -"
 command -v dpkg-query >/dev/null || refuse "it needs a Debian system, which supplies the libraries and their licences"
 client=$(PATH=$(dirname "$0"):$PATH command -v quorate) || refuse "quorate is not on the PATH"

@@ -116,6 +116,8 @@ def main():
                                  check=True).stdout
         listing = subprocess.run(["tar", "--list"], input=context, stdout=subprocess.PIPE, check=True).stdout
         assert listing == b"Dockerfile\nquorate-image.tar\n", listing
+        refused = subprocess.run(["quorate-image", build / "shop_test"], env=environment, capture_output=True)
+        assert (refused.returncode, refused.stdout) == (2, b""), refused.stderr
         if os.environ.get("QUORATE_FULL") == "1":
             run("lintian", "--allow-root", "--fail-on", "error", package)
     return 0

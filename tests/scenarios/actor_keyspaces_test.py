@@ -42,6 +42,8 @@ class ActorKeyspacesTest(unittest.TestCase):
             return {(kind, one["keyspace"]): one["remedy"] for kind in ("problems", "warnings")
                     for one in report[kind] if one["check"] == "actor_keyspace"}
 
+        call = cluster.cli("actor", "call", "--keyspace=sales", "sale", "Pay")
+        self.assertIn(b'need the machine "services"', call.stderr)
         found = findings()
         self.assertEqual(set(found), {("problems", "seats"), ("warnings", "sales")})
         for command in re.findall(r"quorate (keyspace [^,.]+)", " ".join(found.values())):

@@ -39,6 +39,12 @@ class NewTest(unittest.TestCase):
                 self.assertNotIn(b"\x1b", result.stderr)
         self.assertEqual(list(self.folder.iterdir()), [])
 
+    def test_a_tilde_is_the_home_directory(self):
+        self.assertEqual(quorate("new", "a", "--dir=~/a", cwd=self.folder, HOME=self.folder / "me").returncode, 0)
+        self.assertEqual(quorate("new", "b", "--dir", "--help", cwd=self.folder).returncode, 2)
+        self.assertEqual(os.listdir(self.folder), ["me"])
+        self.assertIn("me/a/a.hpp", self.files())
+
     def test_nothing_is_overwritten(self):
         (self.folder / "notes.txt").write_text("mine")
         (self.folder / "README.md").symlink_to("elsewhere")
@@ -176,6 +182,28 @@ class DevProgramTest(unittest.TestCase):
         self.add("--keyspace=books")
         self.await_note("the replicas differ: .*shard 0 of books.*version.*empty data")
         self.assertEqual(self.attempt("doctor").returncode, 1)
+
+    def test_changed_results_are_reported_during_the_restarts_and_end_with_equal_replicas(self):
+        self.build_fragile("")
+        self.start()
+        # n2 stays down between a new and an old node.
+        self.build("case $2 in --node=n2) touch waiting; until [ -e go ]; do sleep 0.1; done;; esac; "
+                   f"RELEASE=doubling exec '{FRAGILE}'")
+        wait_until("the restart of n2", (self.folder / "waiting").exists)
+        self.add()
+        self.await_note("the replicas differ")
+        (self.folder / "go").touch()
+        self.assertNotIn("not ready", self.await_note("all nodes run the new build.*")[0])
+        wait_until("equal replicas", lambda: {
+            self.attempt(f"--endpoints={node['url']}", "actor", "call", "ledger", "Total").stdout
+            for node in self.cluster["nodes"]} == {b"2\n"})
+
+    def test_it_ends_if_its_data_is_deleted(self):
+        self.build_fragile("")
+        self.start("--dir=build/data", "--nodes=1")
+        (self.folder / "build").rename(self.folder / "trash")
+        self.await_note("build/data was deleted")
+        self.assertEqual(self.dev.wait(TIMEOUT_SECONDS), 1)
 
     def test_reset_starts_with_empty_data(self):
         self.build_fragile("doubling")

@@ -2,6 +2,7 @@
 #include "runtime/edges/http/pages/keyspace_lookup.hpp"
 
 #include "runtime/edges/http/json_text.hpp"
+#include "runtime/edges/http/pages/actor_messages.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
 #include "runtime/members/feature_level.hpp"
 #include "runtime/observe/hexadecimal.hpp"
@@ -15,8 +16,11 @@ namespace quorate::pages {
 
 namespace {
 
-http_answer missing_keyspace(std::string_view name, const shard_view* view) {
+http_answer missing_keyspace(std::string_view name, const shard_view* view, const edge_backend& node) {
   auto message = "The keyspace " + in_quotes(name) + " does not exist. ";
+  const auto names_it = [&](const replicated_actor& actor) { return actor.keyspace == name; };
+  if (std::ranges::any_of(hosted_actors(node), names_it))
+    message += "Its actors need the machine " + in_quotes(actor_keyspace_machine) + ". ";
   if (!is_access_name(name))
     message += "A name has 1 to 32 characters from a-z, 0-9, - and _.";
   else if (view != nullptr && view->record->level() < shards_level)
@@ -38,7 +42,7 @@ std::variant<found_keyspace, page_result> find_keyspace(const page_request& aske
   if (entry != nullptr && (!entry->settings.dropping() || asked.keyspace_lookup))
     return found_keyspace{std::move(view), entry};
   if (asked.keyspace_lookup == errc::ok || !is_access_name(asked.keyspace))
-    return page_result{missing_keyspace(asked.keyspace, view.get())};
+    return page_result{missing_keyspace(asked.keyspace, view.get(), node)};
   if (!asked.keyspace_lookup)
     return page_result{look_up_keyspaces{}};
   if (asked.keyspace_lookup == errc::moved)
