@@ -46,7 +46,7 @@ std::optional<build_stamp> stamp_of(const std::string& file) {
 std::string program_path(const std::string& given) {
   if (!stamp_of(given))
     throw std::invalid_argument{"--program: \"" + given + "\" is not an executable file; build it first"};
-  return std::filesystem::absolute(given).lexically_normal();
+  return std::filesystem::absolute(given);
 }
 
 bool is_enabled_actor(const nlohmann::json& actor) {
@@ -81,7 +81,8 @@ public:
     const auto has_data = cluster_.directory().nodes() > 0;
     if (!cluster_.restart(cluster_.nodes(), dev_start_timeout)) {
       print_note(has_data ? "if the program no longer fits the data, " + reset_advice()
-                          : "the program must call quorate::run_process in main");
+                          : "the nodes have not started; correct the cause, and check that main calls "
+                            "quorate::run_process");
       return false;
     }
     prepare_actors();

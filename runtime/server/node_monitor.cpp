@@ -354,7 +354,7 @@ std::vector<keyspace_fault> node_monitor::faults_of_keyspaces() const {
   const auto actors = actors_of(*machine_);
   if (!view || actors.empty())
     return {};
-  const auto nodes = static_cast<std::size_t>(view->record->members_size() + view->record->observers_size());
+  const auto nodes = nodes_in(*view->record).size();
   auto faults = keyspace_faults(actors, spec_.keyspaces, view->map.get(), nodes);
   if (!faults.empty() && !has_been_ready())
     faults.clear();

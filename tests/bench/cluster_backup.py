@@ -140,7 +140,8 @@ def main() -> int:
     parser.add_argument("--mib", type=int, default=2048)
     parser.add_argument("--smoke", action="store_true", help="use small sizes, and check only for failures")
     parser.add_argument("--output", type=Path, default=Path("build/bench"))
-    parser.add_argument("--update-docs", action="store_true", help="rewrite the tables of docs/reference/benchmarks.md")
+    parser.add_argument("--update-docs", action="store_true",
+                        help="rewrite the tables of docs/reference/benchmarks.md")
     if parser.parse_args().smoke:
         parser.set_defaults(shards=6, backups=2, mib=16)
     options = parser.parse_args()

@@ -254,7 +254,8 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--smoke", action="store_true", help="use small sizes")
     parser.add_argument("--only", default=",".join(PARTS), help="rows to measure (default: %(default)s)")
-    parser.add_argument("--update-docs", action="store_true", help="rewrite the table in docs/reference/benchmarks.md")
+    parser.add_argument("--update-docs", action="store_true",
+                        help="rewrite the table in docs/reference/benchmarks.md")
     options = parser.parse_args()
     names = options.only.split(",")
     if not set(names) <= set(PARTS):

@@ -120,7 +120,8 @@ def main() -> int:
     parser.add_argument("--smoke", action="store_true", help="use small sizes")
     parser.add_argument("--protocol", default="mencius")
     parser.add_argument("--only", default=",".join(PARTS), help="parts to run (default: %(default)s)")
-    parser.add_argument("--update-docs", action="store_true", help="rewrite the table in docs/reference/benchmarks.md")
+    parser.add_argument("--update-docs", action="store_true",
+                        help="rewrite the table in docs/reference/benchmarks.md")
     options = parser.parse_args()
     names = options.only.split(",")
     if not set(names) <= set(PARTS):

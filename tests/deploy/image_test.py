@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""The image without a configuration, with a user's program, as etcd, and with the commands of the Compose file."""
+"""The image without a configuration, with a user's program, as etcd, and in the Compose file."""
 import json
 import subprocess
 import unittest
@@ -52,7 +52,8 @@ class ImageTest(unittest.TestCase):
         starter = image.Image(image.build_starter("default"))
         self.assertEqual(starter.config, self.image.config)
         words = starter.config["Entrypoint"] + starter.config["Cmd"]
-        node = self.start("starter", starter.command(words, [(starter.volume("own", "/data"), "/data", "rw")]))
+        data = starter.volume("own", "/data")
+        node = self.start("starter", starter.command(words, [(data, "/data", "rw")]))
         self.wait_for_probe("starter", node, self.client("health"))
         output(*self.client("keyspace", "create", "seats", "--machine=services", "--replicas=1", "--wait=1m"))
         owner = output(*self.client("actor", "call", "--keyspace=seats", "seats", "Owner", '{"seat":"A1"}'))

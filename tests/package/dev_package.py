@@ -73,8 +73,7 @@ def check_dependencies(package, build):
     ).stdout.splitlines()}
     depends = run("dpkg-deb", "--field", package, "Depends")
     names = {alternatives.split()[0] for alternatives in depends.split(",")} - {"quorate"}
-    weak = (f"--no-{kind}" for kind in ("recommends", "suggests", "conflicts", "breaks", "replaces", "enhances"))
-    closure = set(run("apt-cache", "depends", "--recurse", *weak, *names).splitlines())
+    closure = set(run("apt-cache", "depends", "--recurse", "--important", *names).splitlines())
     assert names <= closure, f"Debian has no {names - closure}"
     assert owners <= closure, f"quorate-dev does not depend on {owners - closure}"
 

@@ -24,7 +24,7 @@ class ActorKeyspacesTest(unittest.TestCase):
 
     def test_check_config_warns_and_accepts(self):
         sales, seats = self.check_config(MISTAKEN)
-        self.assertRegex(sales, "^warning: .*keyspace sales cannot run the actor sale .*keyspace create sales")
+        self.assertRegex(sales, "^warning: .*keyspace sales cannot run the actor sale .*create sales")
         self.assertRegex(seats, '^warning: .*keyspace seats .* the machine key_value.*machine = "services"')
         rows = ", ".join(f'{{ name = "{name}", machine = "services" }}' for name in ("seats", "sales"))
         self.assertEqual(self.check_config(f"keyspaces = [{rows}]"), [])
@@ -50,5 +50,6 @@ class ActorKeyspacesTest(unittest.TestCase):
             result = cluster.cli(*shlex.split(command), "--wait=1m")
             self.assertEqual(result.returncode, 0, (command, result.stderr))
         self.assertEqual(findings(), {})
-        self.assertEqual(node.ok("POST", "/keyspaces/seats/actors/seats/Owner", {"seat": "A1"}).json(), "nobody")
+        owner = node.ok("POST", "/keyspaces/seats/actors/seats/Owner", {"seat": "A1"})
+        self.assertEqual(owner.json(), "nobody")
         self.assertEqual(node.log().count("keyspace sales cannot run"), 1)

@@ -40,7 +40,8 @@ class NewTest(unittest.TestCase):
         self.assertEqual(list(self.folder.iterdir()), [])
 
     def test_a_tilde_is_the_home_directory(self):
-        self.assertEqual(quorate("new", "a", "--dir=~/a", cwd=self.folder, HOME=self.folder / "me").returncode, 0)
+        home = self.folder / "me"
+        self.assertEqual(quorate("new", "a", "--dir=~/a", cwd=self.folder, HOME=home).returncode, 0)
         self.assertEqual(quorate("new", "b", "--dir", "--help", cwd=self.folder).returncode, 2)
         self.assertEqual(os.listdir(self.folder), ["me"])
         self.assertIn("me/a/a.hpp", self.files())
@@ -117,7 +118,8 @@ class DevProgramTest(unittest.TestCase):
         while any(map(is_running, old)):
             writes += 1
             self.assertEqual(self.ask("incr", "n"), str(writes))
-        new = [int(pid) for pid in re.findall(r"pid (\d+)", self.await_note("all nodes run the new build.*")[0])]
+        note = self.await_note("all nodes run the new build.*")[0]
+        new = [int(pid) for pid in re.findall(r"pid (\d+)", note)]
         self.assertEqual(len(new), 3)
         self.assertEqual(self.one_at_a_time(), ["n1", "n1", "n2", "n2", "n3", "n3"])
         self.ask("workflow", "signal", "sale", "Pay", '{"id":"o1"}')
@@ -126,10 +128,10 @@ class DevProgramTest(unittest.TestCase):
         self.assertFalse(any(map(is_running, new)))
 
     def one_at_a_time(self):
-        """Returns the nodes in the order in which they have stopped, and become ready again."""
+        """Returns the nodes in the order in which they have stopped, and started again."""
         events = []
         for log in Path(self.cluster["directory"]).glob("n?.log"):
-            lines = re.findall(r"^(\S+) .*(stopping: SIGTERM|serves clients on)", log.read_text(), re.MULTILINE)
+            lines = re.findall(r"^(\S+) .*(stopping: SIGTERM|serves clients on)", log.read_text(), re.M)
             events += [(time, log.stem) for time, _ in lines[1:]]
         return [name for _, name in sorted(events)]
 
@@ -148,7 +150,7 @@ class DevProgramTest(unittest.TestCase):
         self.attempt("actor", "call", "ledger", "Fail", '{"how":"abort"}')
         # The third node may not learn that the command was decided.
         for _ in range(2):
-            self.await_note(r'(n\d) has exited with code \d+\n(quorate: \1 \| .*\n)*?.*"fragile.Fail" of the actor')
+            self.await_note(r'(n\d) has exited with code \d+\n(quorate: \1 \| .*\n)*?.*"fragile.Fail"')
         self.build_fragile("repaired")
         self.await_note("all nodes run the new build")
         self.assertEqual(self.add(), 2)

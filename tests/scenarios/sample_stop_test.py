@@ -30,6 +30,7 @@ class SampleStopTest(unittest.TestCase):
         node = self.start(cluster, SAMPLES / "orders/orders", "node")
         node.wait_until_stable("orders")
         mailer = cluster.spawn("mailer", SAMPLES / "orders/orders", "mailer", **cluster.client_environment())
-        wait_until("the consumer", lambda: b"mailer" in cluster.cli("actor", "consumers", "--keyspace=orders").stdout)
+        wait_until("the consumer",
+                   lambda: b"mailer" in cluster.cli("actor", "consumers", "--keyspace=orders").stdout)
         mailer.terminate()
         self.assertEqual(mailer.wait(TIMEOUT_SECONDS), 0)

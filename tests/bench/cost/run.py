@@ -180,7 +180,8 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--protocol", choices=["mencius", "paxos"], default="mencius")
     parser.add_argument("--smoke", action="store_true", help="run fewer rounds, on actor_node alone")
     parser.add_argument("--output", type=Path, default=Path("build/bench"), help="keeps the profiles")
-    parser.add_argument("--update-docs", action="store_true", help="rewrite the table in docs/internals/testing.md")
+    parser.add_argument("--update-docs", action="store_true",
+                        help="rewrite the table in docs/internals/testing.md")
     options = parser.parse_args()
     if unknown := set(options.only) - set(names):
         parser.error(f"unknown operation {min(unknown)}; the operations are {', '.join(names)}")
