@@ -49,8 +49,10 @@ class ActorToolsTest(unittest.TestCase):
 
     def findings(self):
         report = json.loads(self.cluster.cli("doctor", "--json", "--actor-delay-max=200ms").stdout)
+        # These tests do not create the keyspace of the program's actor "orders".
+        unused = ("actor_keyspace", "orders")
         return {one["check"]: one["message"] for one in report["problems"] + report["warnings"]
-                if one["check"].startswith("actor_")}
+                if one["check"].startswith("actor_") and (one["check"], one.get("keyspace")) != unused}
 
     def metric(self, series):
         lines = self.node.ok("GET", "/metrics").body.decode().splitlines()
