@@ -267,13 +267,14 @@ std::string full_name(std::string_view name) {
 }
 
 std::string metrics_text() {
-  std::string out = "# Metrics\n\nEach node exports these metrics at `GET /metrics` in the Prometheus text "
-                    "format. This page is generated from "
-                    "[metric_names.cpp](../runtime/observe/metric_names.cpp). For the scrape configuration, "
-                    "dashboard and alerts, see [samples/observe](../samples/observe/README.md).\n\nDurations "
-                    "are in seconds. Histogram buckets start at 50 µs and double in size. Protocol metrics "
-                    "appear only if the cluster runs that protocol, and counters of rare events appear after "
-                    "the first event.\n\n| metric | type | labels | meaning |\n|---|---|---|---|\n";
+  std::string out =
+      "# Metrics\n\nEach node exports these metrics at `GET /metrics` in the Prometheus text "
+      "format. This page is generated from "
+      "[metric_names.cpp](../../runtime/observe/metric_names.cpp). For the scrape configuration, "
+      "dashboard and alerts, see [samples/observe](../../samples/observe/README.md).\n\nDurations "
+      "are in seconds. Histogram buckets start at 50 µs and double in size. Protocol metrics "
+      "appear only if the cluster runs that protocol, and counters of rare events appear after "
+      "the first event.\n\n| metric | type | labels | meaning |\n|---|---|---|---|\n";
   for (const auto& m : names)
     out.append("| `")
         .append(full_name(m.name))

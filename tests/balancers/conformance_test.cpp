@@ -113,9 +113,9 @@ TEST_CASE("a policy that does not conform is reported with the rule, its page an
   for (const auto& policy : broken) {
     const auto lines = conformance(policy, {.seeds = 5});
     const auto line = lines.empty() ? "none" : lines.front();
-    CHECK_MESSAGE(line.starts_with("rule " + std::string{policy.name} +
-                                   " (docs/operations/balancing.md#the-contract), seed "),
-                  line);
+    CHECK_MESSAGE(
+        line.starts_with("rule " + std::string{policy.name} + " (docs/balancing.md#the-contract), seed "),
+        line);
   }
 }
 

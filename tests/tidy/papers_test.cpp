@@ -209,9 +209,9 @@ strings dead_citations_of(const tree& files, const std::string& path) {
   const auto text = std::regex_replace(files.at(path), comment_break, "");
   for (auto it = std::sregex_iterator(text.begin(), text.end(), pattern); it != std::sregex_iterator();
        ++it) {
-    // A Markdown link in a source file is part of a generated page, so it is relative to docs/.
+    // A Markdown link in a source file is part of a generated page, so it is relative to docs/reference/.
     const auto is_link = it->prefix().str().ends_with("](");
-    const auto page = files.find(is_link ? resolved("docs/", (*it)[1].str()) : (*it)[1].str());
+    const auto page = files.find(is_link ? resolved("docs/reference/", (*it)[1].str()) : (*it)[1].str());
     if (page == files.end() ||
         ((*it)[2].matched && !anchors_of(page->second).contains(anchor_of((*it)[2].str()))))
       out.push_back((*it)[0].str());
@@ -398,7 +398,7 @@ TEST_CASE("a source that cites what no page says is found") {
             .empty());
   CHECK(faults("// see DESIGN.md section 5\n") ==
         strings{"sync/pull.hpp: cites DESIGN.md section, which is not there"});
-  CHECK(faults("[sync](../sync/README.md)").empty());
+  CHECK(faults("[sync](../../sync/README.md)").empty());
   CHECK(faults("[sync](sync/README.md)").size() == 1);
   CHECK(faults("// sync/docs/2026-11-30-chunks.md\n").size() == 1);
   CHECK(faults("// sync/README.md, \"Who\n// knows\"\n").size() == 1);
