@@ -51,7 +51,7 @@ def faults():
                 yield f"{file}: {name} has no label {label}"
 
     alerts = re.findall(r"alert: (\w+)", texts["rules.yml"])
-    links = re.findall(r"runbook: docs/monitoring\.md#(\S+)", texts["rules.yml"])
+    links = re.findall(r"runbook: docs/operations/monitoring\.md#(\S+)", texts["rules.yml"])
     headings = {line.lstrip("# ").lower().replace(" ", "-") for line in texts[RUNBOOK].splitlines() if line[:1] == "#"}
     expected = re.findall(r"alertname: (\w+),?\s+exp_alerts:\s*(\[\])?", texts["rules_test.yml"])
     if len(links) != len(alerts):
