@@ -44,14 +44,18 @@ def preloading(library, **variables):
 
 
 def wait_until(goal, reached):
-    """Returns the first true result of `reached`. A connection that fails counts as not yet."""
+    """Returns the first true result of `reached`. A failed connection or a missing field counts as not yet,
+    since a node omits what it does not know until another has reported it."""
     start = time.monotonic()
     while True:
-        with contextlib.suppress(OSError, http.client.HTTPException):
+        cause = ""
+        try:
             if result := reached():
                 return result
+        except (OSError, http.client.HTTPException, LookupError) as error:
+            cause = f": {error!r}"
         waited = time.monotonic() - start
-        assert waited < TIMEOUT_SECONDS, f"timed out waiting for {goal}"
+        assert waited < TIMEOUT_SECONDS, f"timed out waiting for {goal}{cause}"
         # Each poll costs a TLS handshake or a process, so long waits poll less often.
         time.sleep(min(0.05 + waited / 8, 0.25))
 
