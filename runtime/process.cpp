@@ -168,12 +168,17 @@ int await_stop(running_node& node, start_report& report, std::chrono::steady_clo
   }
 }
 
+std::vector<replicated_actor> actors_of_program() {
+  const auto hosting = find_machine(actor_machine_name)->make();
+  const auto actors = actors_of(*hosting);
+  return {actors.begin(), actors.end()};
+}
+
 /// Fails if the program has replicated actors that the machine `name` would not run. `source` says where the
 /// name comes from, and `remedy` how to change it.
 status check_machine_runs_actors(const std::string& name, const std::string& source,
                                  const std::string& remedy) {
-  const auto hosting = find_machine(actor_machine_name)->make();
-  const auto actors = actors_of(*hosting);
+  const auto actors = actors_of_program();
   if (!process_pools()->empty() && !is_services_machine(name))
     return failure{errc::bad_config, source + " " + quorate::quoted(name) + ", but this program's pool " +
                                          quorate::quoted(process_pools()->front().name()) +
@@ -370,8 +375,7 @@ int only_check(const options& opts, cluster_spec& spec, const etcd_mode::setting
   });
   if (const auto failed = check_start_options(opts, spec, etcd != nullptr, *warnings))
     return fail(*failed);
-  const auto hosting = find_machine(actor_machine_name)->make();
-  for (const auto& fault : keyspace_faults(actors_of(*hosting), spec.keyspaces, nullptr, spec.nodes.size()))
+  for (const auto& fault : keyspace_faults(actors_of_program(), spec.keyspaces, nullptr, spec.nodes.size()))
     warnings->write(severity::warning, "node", fault.log_line());
   const auto result = check_config(spec, opts.node, etcd, *warnings);
   if (const auto* failed = std::get_if<failure>(&result))
