@@ -78,11 +78,12 @@ template <class Question>
 struct encoded_reply {
   Question& question;
   std::string_view response;
+  bool allows_missing_fields = false;
 };
 
 /// Defined in quorate/state.hpp. Throws std::runtime_error if the bytes are malformed.
 template <class Value>
-Value decode_or_throw(std::string_view bytes, std::string_view what);
+Value decode_or_throw(std::string_view bytes, std::string_view what, bool allows_missing_fields = false);
 
 }  // namespace detail
 
@@ -95,7 +96,8 @@ struct reply {
   // NOLINTNEXTLINE(google-explicit-constructor): lets `replicate` find the overload without knowing Response
   reply(const detail::encoded_reply<Question>& encoded)
       : question(std::move(encoded.question)),
-        response(detail::decode_or_throw<Response>(encoded.response, "the response to a question")) {}
+        response(detail::decode_or_throw<Response>(encoded.response, "the response to a question",
+                                                   encoded.allows_missing_fields)) {}
 
   Question question;
   Response response;

@@ -102,7 +102,7 @@ template <class Event>
 event_type event_type_of() {
   static_assert(caf::has_type_id_v<Event>, "quorate: add the event type to QUORATE_MESSAGES");
   return {message_name<Event>(), [](std::string_view bytes, event_info info) {
-            auto event = decode_value<Event>(bytes);
+            auto event = decode_compatible<Event>(bytes);
             return event ? caf::make_message(std::move(*event), std::move(info)) : caf::message{};
           }};
 }
@@ -131,7 +131,7 @@ struct typed_handle<Class, message_list<Messages...>> {
     } else {
       static_assert(caf::has_type_id_v<caf::detail::squash_if_int_t<response>>,
                     "quorate: add the response type to QUORATE_MESSAGES");
-      auto value = decode_value<response>(done.result);
+      auto value = decode_compatible<response>(done.result);
       return value ? message_or_failure{caf::make_message(std::move(*value))} : unreadable_result();
     }
   }
@@ -292,7 +292,7 @@ public:
       return responses.error();
     std::vector<response_t<Class, Query>> values;
     for (const auto& bytes : *responses) {
-      auto value = decode_value<response_t<Class, Query>>(bytes);
+      auto value = detail::decode_compatible<response_t<Class, Query>>(bytes);
       if (!value)
         return detail::to_error(unreadable_result());
       values.push_back(std::move(*value));

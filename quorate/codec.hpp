@@ -4,7 +4,9 @@
 // Three kinds of types are supported:
 // - Protobuf messages. They keep their wire format, with map entries in key order.
 // - Structs with a CAF `inspect` overload. Fields are stored by name, so their order does not matter. Unknown
-//   fields are skipped. A missing field is an error unless it is a std::optional or has a `fallback`.
+//   fields are skipped. A missing field needs a default: that of its member in a struct with QUORATE_FIELDS, a
+//   `fallback`, or an empty std::optional. A member's default does not apply if the value also has an unknown
+//   field, because a renamed member would lose its data unnoticed.
 // - Basic types: bool, integers, float, double, std::string, and standard containers of these and of structs.
 //
 // The encoding depends neither on CAF type IDs nor on the platform. Do not use std::unordered_set, whose
@@ -75,19 +77,29 @@ template <class T>
     return detail::encode_inspected(detail::save_inspected<T>, &value);
 }
 
-/// Decodes a value, or returns nothing if the bytes are malformed. Any input is safe: nesting is limited to
-/// 100 levels, and a container cannot have more elements than the input has bytes.
+namespace detail {
+/// Like `decode_value`, for bytes that an earlier release of the program may have written.
 template <class T>
-[[nodiscard]] std::optional<T> decode_value(std::string_view bytes) {
+[[nodiscard]] std::optional<T> decode_compatible(std::string_view bytes,
+                                                 [[maybe_unused]] const decode_options& options = {}) {
   std::optional<T> value{std::in_place};
   auto decoded = false;
   if constexpr (detail::protobuf_message<T>)
     decoded = detail::decode_protobuf(bytes, *value);
   else if constexpr (detail::check_value_type<caf::serializer, T>())
-    decoded = detail::decode_inspected(bytes, detail::load_inspected<T>, &*value);
+    decoded = detail::decode_inspected(bytes, detail::load_inspected<T>, &*value, options);
   if (!decoded)
     value.reset();
   return value;
+}
+}  // namespace detail
+
+/// Decodes a value, or returns nothing if the bytes are malformed. Unlike a handler, it does not accept a member's default
+/// for a missing field. Any input is safe: nesting is limited to 100 levels, and a container cannot have more elements
+/// than the input has bytes.
+template <class T>
+[[nodiscard]] std::optional<T> decode_value(std::string_view bytes) {
+  return detail::decode_compatible<T>(bytes, {.allows_missing_fields = false});
 }
 
 }  // namespace quorate

@@ -3,7 +3,8 @@
 //
 // Whenever a run can go on, its function is called again from the start. A recorded step returns its recorded result at
 // once, and a step that has to wait leaves the function by an exception. So the function must be deterministic, has no
-// input but its argument and `flow`, must not use `catch (...)`, and must not call a step in a destructor.
+// input but its argument and `flow`, must not use `catch (...)`, and must not call a step in a destructor or a
+// noexcept function.
 #pragma once
 
 #include "quorate/state.hpp"
@@ -203,6 +204,9 @@ public:
   /// How long the run and its result are kept after its end: by default 7 days, and at most 10 years. Until then its key
   /// cannot start another run.
   void set_retention(flow_duration time) { steps_.set_retention(time.count()); }
+  /// Stops the run if a later step of this call sends another message than it did when it was recorded. By default that is
+  /// only reported by `workflow check`. It encodes those messages in every replay.
+  void require_same_messages() { steps_.require_same_messages(); }
 
   [[nodiscard]] std::string_view key() const { return steps_.key(); }
   /// The class's `version` that the group had enabled when the run began. It stays the same for the whole run.
@@ -231,7 +235,7 @@ private:
 
   template <class Value>
   Value decoded(std::string_view bytes) {
-    auto value = decode_value<Value>(bytes);
+    auto value = detail::decode_compatible<Value>(bytes, {steps_.allows_missing_fields()});
     if (!value)
       steps_.refuse_outcome();
     return std::move(value).value();

@@ -8,8 +8,8 @@
 //   };
 //   QUORATE_MESSAGES(Add, Get, Total)
 //
-// QUORATE_FIELDS defines CAF's `inspect` for a struct. All its fields are required and stored under their names;
-// one that a client leaves out of its JSON keeps the member's default.
+// QUORATE_FIELDS defines CAF's `inspect` for a struct. Its fields are stored under their names. One that a stored value,
+// a message or a client's JSON lacks keeps the member's default; see quorate/codec.hpp.
 // It does not compile if a member is missing from the list; to leave one out on purpose, use QUORATE_SOME_FIELDS.
 // QUORATE_ENUM(Colour), next to an enum and in its namespace, stores the enum as its number.
 //
@@ -101,7 +101,8 @@ bool inspect_fields(Inspector& f, Struct& x, Fields&&... fields) {
     return false;
   else if constexpr (std::is_same_v<Inspector, caf::deserializer>)
     return f.begin_object(caf::type_id_or_invalid<Struct>(), caf::type_name_or_anonymous<Struct>()) &&
-           ((json_omits(f, fields.field_name) || fields(f)) && ...) && f.end_object();
+           ((json_omits(f, fields.field_name) || fields(f) || keeps_default(f, fields.field_name)) && ...) &&
+           f.end_object();
   else
     return f.object(x).fields(std::forward<Fields>(fields)...);
 }

@@ -77,6 +77,7 @@ struct node_options {
   /// If a handler crashes the program, writes a last line to stderr that names its actor, message, group and log
   /// index. This installs handlers for SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGTRAP and SIGABRT for the rest of the
   /// process. They pass each signal on to its previous handler or default action, so install your own first.
+  /// So does a terminate handler, with which a workflow that waits in a noexcept function stops only its run.
   bool report_crashes = false;
 
   /// The key file of an encrypted backup in `restore`.

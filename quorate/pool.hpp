@@ -80,14 +80,14 @@ void add_pool_message(pool_definition& pool, std::type_identity<caf::result<Resp
     handler.prototype = &Message::default_instance();
   if constexpr (requires(const Message& message) { Pool::key(message); })
     handler.key_of = [](std::string_view bytes) {
-      const auto message = decode_value<Message>(bytes);
+      const auto message = decode_compatible<Message>(bytes);
       return message ? message_key<Pool>(*message) : std::nullopt;
     };
   if (is_idempotent<Pool, Message>)
     pool.idempotent.push_back(handler.name);
 
   const auto decode = [](const actor_envelope& call) {
-    auto message = decode_value<Message>(call.message);
+    auto message = decode_compatible<Message>(call.message);
     // The grants were checked against the call's key. A call without one needed them for all keys.
     const auto is_valid = message && (!call.key || message_key<Pool>(*message) == call.key);
     return is_valid ? caf::make_message(std::move(*message)) : caf::message{};

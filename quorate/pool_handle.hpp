@@ -36,7 +36,7 @@ struct pool_handle<Pool, caf::typed_actor<caf::result<Responses>(Messages)...>> 
     if constexpr (std::is_void_v<Response>) {
       return caf::message{};
     } else {
-      auto value = decode_value<Response>(done.result);
+      auto value = decode_compatible<Response>(done.result);
       return value ? message_or_failure{caf::make_message(std::move(*value))} : unreadable_result();
     }
   }

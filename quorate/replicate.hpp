@@ -157,7 +157,7 @@ private:
     if constexpr (detail::takes_back<Class, Sent>)
       add_returned<Sent>(
           undelivered_name(message_name<Sent>()),
-          [instance](Sent& message, std::string_view reason, state& rows) {
+          [instance](Sent& message, std::string_view reason, state& rows, bool) {
             static_cast<void>(instance->on(undelivered<Sent>{std::move(message), std::string{reason}}, rows));
           });
   }
@@ -165,11 +165,12 @@ private:
   template <class Sent>
   void add_reply([[maybe_unused]] const instance_ptr& instance) {
     if constexpr (detail::takes_reply<Class, Sent>)
-      add_returned<Sent>(reply_name(message_name<Sent>()),
-                         [instance](Sent& question, std::string_view response, state& rows) {
-                           const detail::encoded_reply<Sent> encoded{question, response};
-                           static_cast<void>(instance->on({encoded}, rows));
-                         });
+      add_returned<Sent>(
+          reply_name(message_name<Sent>()),
+          [instance](Sent& question, std::string_view response, state& rows, bool allows_missing) {
+            const detail::encoded_reply<Sent> encoded{question, response, allows_missing};
+            static_cast<void>(instance->on({encoded}, rows));
+          });
   }
 
   /// Adds the handler of a message that comes back to this actor, unless it has one.
@@ -183,11 +184,11 @@ private:
     handler.is_internal = true;
     handler.run = [handle](const handler_call& call) -> std::optional<std::string> {
       const auto returned = decode_returned(call.message);
-      auto message = decode_value<Sent>(returned.message);
+      auto message = detail::decode_compatible<Sent>(returned.message, {allows_missing_fields(call)});
       if (!message)
         return std::nullopt;
       state rows{call};
-      handle(*message, returned.reason, rows);
+      handle(*message, returned.reason, rows, allows_missing_fields(call));
       return std::string{};
     };
   }
@@ -230,7 +231,7 @@ private:
   template <class Message, class F, class Result = std::invoke_result_t<F, const Message&>>
   static Result inspect_message(std::string_view bytes, F f) {
     try {
-      const auto message = decode_value<Message>(bytes);
+      const auto message = detail::decode_compatible<Message>(bytes);
       return message ? f(*message) : Result{};
     } catch (const std::exception&) {
       throw;
@@ -241,7 +242,7 @@ private:
 
   template <class Message>
   static std::optional<std::string> run(const Class& instance, const handler_call& call) {
-    const auto message = decode_value<Message>(call.message);
+    const auto message = detail::decode_compatible<Message>(call.message, {allows_missing_fields(call)});
     // The grants were checked against the request's key. A request without one needed them for all keys.
     if (!message || (call.key && !call.is_local && message_key<Class>(*message) != call.key))
       return std::nullopt;

@@ -34,10 +34,12 @@ namespace quorate {
 namespace detail {
 
 template <class Value>
-Value decode_or_throw(std::string_view bytes, std::string_view what) {
-  auto value = decode_value<Value>(bytes);
+Value decode_or_throw(std::string_view bytes, std::string_view what, bool allows_missing_fields) {
+  std::string cause;
+  auto value = decode_compatible<Value>(bytes, {allows_missing_fields, &cause});
   if (!value)
-    throw std::runtime_error{std::string{what} + " does not have the expected type"};
+    throw std::runtime_error{std::string{what} + " does not have the expected type" +
+                             (cause.empty() ? "" : ": " + cause)};
   return std::move(*value);
 }
 
@@ -69,7 +71,7 @@ public:
 
   [[nodiscard]] std::optional<Value> get(const Key& key) const {
     const auto bytes = rows_.get(encoded(key));
-    return bytes ? std::optional<Value>{std::in_place, decoded(*bytes)} : std::nullopt;
+    return bytes ? std::optional<Value>{std::in_place, decoded(key, *bytes)} : std::nullopt;
   }
   [[nodiscard]] Value get_or(const Key& key, Value fallback = {}) const {
     return get(key).value_or(std::move(fallback));
@@ -107,10 +109,11 @@ protected:
   detail::collection rows_;
 
 private:
-  [[nodiscard]] Value decoded(std::string_view bytes) const {
-    auto value = decode_value<Value>(bytes);
+  [[nodiscard]] Value decoded(const Key& key, std::string_view bytes) const {
+    std::string cause;
+    auto value = detail::decode_compatible<Value>(bytes, {allows_missing_fields(rows_.call()), &cause});
     if (!value)
-      rows_.throw_wrong_type();
+      rows_.throw_wrong_type(detail::key_text(key), cause);
     return std::move(*value);
   }
 
@@ -125,7 +128,8 @@ private:
       detail::take_key(rest, key);
       if (!rest.empty())
         rows_.throw_wrong_type();
-      found.emplace_back(std::move(key), decoded(value_bytes));
+      auto value = decoded(key, value_bytes);
+      found.emplace_back(std::move(key), std::move(value));
     }
     return found;
   }

@@ -87,6 +87,18 @@ public:
   explicit test_cluster(const test_options& options = {}, Parts... parts)
       : test_cluster(std::in_place, make_program(std::move(parts)...), options) {}
 
+  /// Compares the replicas, which differ if a handler is not deterministic. In a project with `find_package(quorate 0.6)` or
+  /// later, a difference throws std::runtime_error. Otherwise it prints a warning.
+#ifdef QUORATE_CHECKED_REPLICAS
+  ~test_cluster() noexcept(false) {
+    compare_replicas(true);
+  }
+#else
+  ~test_cluster() {
+    compare_replicas(false);
+  }
+#endif
+
   /// Queues a request without running the cluster. All requests of a fixture have the same sender.
   template <class Handle, class Message, class Response = detail::handle_response_t<Handle, Message>>
   reply<Response> request(const Handle& handle, Message message) {
@@ -165,7 +177,7 @@ public:
   /// which group 0 enables their versions, and then lets one shard after the other follow, in an order that the seed decides.
   /// `after_step` is called after each node and shard; send requests there. Messages to a shard that has not followed wait,
   /// so do not call `run_until_idle` or `skip` in it. Throws std::runtime_error if a shard does not follow, or
-  /// if a workflow replays one of its unfinished runs differently.
+  /// if a workflow replays one of its unfinished runs differently. A changed message only prints a warning.
   void upgrade(
       const std::vector<replicated_actor>& actors, const std::function<void()>& after_step = [] {});
   /// Adds a node with the actors that were given last, runs the cluster until it votes, and returns its number. Shards move
@@ -179,6 +191,7 @@ private:
   test_cluster(std::in_place_t, const cluster_program& program, const test_options& options);
 
   void restart_with(int node, cluster_program program);
+  void compare_replicas(bool may_throw);
   void check_replays(const replicated_actor& workflow);
   void run_as_sender(std::function<void(caf::event_based_actor*)> task);
 

@@ -64,7 +64,7 @@ replicated_actor define_workflow(std::string name, Flow instance, messages<Signa
       "quorate: a workflow needs a static `key` for its input and for each signal");
   static_assert(!signal_of<input, Flow>, "quorate: a workflow's input cannot be one of its signals");
   const auto run = [instance](std::string_view bytes, flow_steps& steps) {
-    const auto given = decode_or_throw<input>(bytes, "the stored input");
+    const auto given = decode_or_throw<input>(bytes, "the stored input", steps.allows_missing_fields());
     flow own{steps};
     if constexpr (std::is_void_v<result>) {
       instance.run(given, own);

@@ -44,6 +44,7 @@ run_info run_info_of(const workflow_wire::Report& report) {
   info.waiting_signals = run.signals();
   info.cancel_requested = run.cancel_requested();
   info.problem = report.problem();
+  info.continues = report.continues();
   return info;
 }
 

@@ -23,7 +23,7 @@ std::optional<caf::message> decode_result([[maybe_unused]] std::string_view byte
   } else {
     static_assert(caf::has_type_id_v<caf::detail::squash_if_int_t<Result>>,
                   "quorate: add the workflow's result type to QUORATE_MESSAGES");
-    auto value = decode_value<Result>(bytes);
+    auto value = decode_compatible<Result>(bytes);
     return value ? std::optional{caf::make_message(std::move(*value))} : std::nullopt;
   }
 }

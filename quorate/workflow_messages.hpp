@@ -56,6 +56,7 @@ struct run_info {
   std::uint32_t waiting_signals = 0;
   bool cancel_requested = false;
   std::string problem = {};  ///< see run_filter::check
+  bool continues = false;    ///< `problem` is only a changed message, which does not stop the run
 };
 
 // These two need `read` for the key. If it has no run, they are rejected with the cause "not_found".
@@ -92,7 +93,8 @@ struct terminate_run {
 struct run_filter {
   std::string prefix = {};                ///< of their keys; the user needs `read` for all keys with it
   std::vector<run_status> statuses = {};  ///< none: all
-  bool check = false;         ///< only the unfinished runs that the responding nodes' program cannot replay
+  /// Only the unfinished runs that the responding nodes' program cannot replay, or replays with other messages.
+  bool check = false;
   std::string from = {};      ///< run_page::next
   std::uint32_t limit = 100;  ///< from 1 to 1,000
 };

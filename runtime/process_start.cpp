@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/process_start.hpp"
 
+#include "actors/terminate_scope.hpp"
 #include "runtime/log/last_line.hpp"
 
 #include <fcntl.h>
@@ -35,6 +36,7 @@ void begin_process() noexcept {
   for (const auto signal : {SIGPIPE, SIGXFSZ, SIGUSR1})
     std::signal(signal, SIG_IGN);
   install_endings();
+  terminate_scope::install_handler();
 }
 
 }  // namespace quorate

@@ -60,6 +60,7 @@ add_dependencies(api_test node_runtime quorate_command host_program global_clien
 
 # Questions, callers and workflows, on the deterministic coordinator.
 quorate_test(workflows quorate::testing_core)
+target_compile_definitions(workflows_test PRIVATE QUORATE_CHECKED_REPLICAS)
 
 # Pools and singletons: the simulation of their roles, and their API on the deterministic coordinator.
 quorate_test(pools quorate::testing_core)

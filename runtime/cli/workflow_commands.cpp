@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The subcommands for workflows.
 #include "runtime/cli/command.hpp"
+#include "runtime/cli/keyspace_info.hpp"
 #include "runtime/cli/output.hpp"
 #include "runtime/cli/verbs.hpp"
 #include "runtime/cli/workflow_runs.hpp"
@@ -207,10 +208,19 @@ int run_workflow_retry(const invocation& args) {
 int run_workflow_check(const invocation& args) {
   const auto runs = fetch_runs(workflow_settings(args), args.segment("workflow"), {{"check", "true"}});
   table rows{{"KEY", "STATUS", "PROBLEM"}};
-  for (const auto& run : runs)
+  std::size_t continuing = 0;
+  for (const auto& run : runs) {
     rows.push_back({text_of(run, "key"), text_of(run, "status"), text_of(run, "problem")});
+    if (run.value("continues", false))
+      ++continuing;
+  }
   print_listing(args.as_json(), nlohmann::json{{"runs", runs}}.dump(), rows);
-  return runs.empty() ? done : failed;
+  if (continuing > 0)
+    print_note(
+        count_text(continuing, "run") +
+        " would continue although a recorded step now sends another message. If the release inserts or "
+        "reorders steps, it needs a new version. --strict fails for such runs.");
+  return runs.size() == (args.has("--strict") ? 0 : continuing) ? done : failed;
 }
 
 }  // namespace
@@ -251,8 +261,11 @@ void add_workflow_commands(command& root) {
   group.add_data("terminate", "End a run at once, without undoing its work",
                  "quorate workflow terminate checkout o1", {name.required(), key.required(), reason},
                  run_workflow_control);
-  group.add_data("check", "List the unfinished runs that the answering nodes' program cannot replay",
-                 "quorate workflow check checkout", {name.required()}, run_workflow_check);
+  group.add_data(
+      "check", "List the unfinished runs that the answering nodes' program cannot replay",
+      "quorate workflow check checkout",
+      {name.required(), flag("--strict", "Also fail if a recorded step now sends another message")},
+      run_workflow_check);
 }
 
 }  // namespace quorate::cli

@@ -345,6 +345,10 @@ const store& local_cluster::state(node_id node) const {
   return *at(node).state;
 }
 
+std::shared_ptr<const store> local_cluster::shard_state(node_id node, group_id shard) const {
+  return at(node).shards->find(shard);
+}
+
 status local_cluster::change_policy(node_id node, balancers::chosen_policy chosen) {
   auto& s = at(node);
   if (!s.host)

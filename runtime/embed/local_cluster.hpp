@@ -151,6 +151,8 @@ public:
   /// A node's state: of its machine, its sessions, and how far it is. \pre nothing runs meanwhile: under the
   /// deterministic coordinator only.
   [[nodiscard]] const store& state(node_id node) const;
+  /// The same for its replica of a shard. Null if it has none.
+  [[nodiscard]] std::shared_ptr<const store> shard_state(node_id node, group_id shard) const;
 
 private:
   struct site;

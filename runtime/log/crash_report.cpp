@@ -2,6 +2,7 @@
 #include "runtime/log/crash_report.hpp"
 
 #include "actors/execution_scope.hpp"
+#include "actors/terminate_scope.hpp"
 
 #include <sys/mman.h>
 #include <unistd.h>
@@ -95,6 +96,7 @@ void install_crash_report() noexcept {
   static std::atomic<bool> installed = false;
   if (installed.exchange(true))
     return;
+  terminate_scope::install_handler();
   use_signal_stacks();
   struct sigaction action = {};
   action.sa_sigaction = &report_crash;

@@ -11,7 +11,7 @@ void use_signal_stacks() noexcept;
 
 /// For a program that owns its signals. Installs handlers for SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGTRAP and
 /// SIGABRT, once per process. If the signal arises in a command or a query, they write one line to stderr. Then
-/// the signal gets its previous treatment.
+/// the signal gets its previous treatment. It also installs the handler of `terminate_scope`.
 void install_crash_report() noexcept;
 
 }  // namespace quorate

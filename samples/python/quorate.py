@@ -1586,7 +1586,8 @@ class Workflow:
              check: bool = False) -> Iterator[dict[str, Any]]:
         """Yields the runs that the user may read, without their steps, in the order of their keys.
 
-        check: Only the unfinished runs that the answering nodes' program cannot replay.
+        check: Only the unfinished runs that the answering nodes' program cannot replay, or replays
+            with other messages. The latter have `continues`.
         """
         parameters = {"status": status if isinstance(status, str) else ",".join(status), "prefix": prefix,
                       "check": int(check), "limit": 1000}

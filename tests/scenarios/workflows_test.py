@@ -33,7 +33,7 @@ class WorkflowCase(unittest.TestCase):
         self.cluster = self.enterContext(Cluster(size, settings=settings, tls=tls))
         if small_disks:
             mount_small_disks(self.cluster, self.cluster.nodes)
-        self.node = self.cluster.start(**START, **environment)[0]
+        self.node = self.cluster.start(**{**START, **environment})[0]
         self.node.ok("PUT", "/keyspaces/trips", {"shards": 2, "replicas": size, "machine": "services"})
         self.node.wait_until_stable("trips")
         self.trips = self.client().workflow("trip")
@@ -286,6 +286,29 @@ class DiskTest(WorkflowCase):
 
 
 class OperatorTest(WorkflowCase):
+    def test_a_check_lists_a_changed_message_and_fails_only_if_it_is_strict(self):
+        self.open()
+        self.confirmed("a", 2)
+        self.cli("workflow", "check", "trip", "--strict")
+        self.node.stop().start(program=PROGRAM, WORKFLOWS="renumbered").wait_until_ready()
+        self.assertRegex(self.cli("workflow", "check", "trip"),
+                         r"(?s)a\trunning\tStep 2 .* another message.*1 run would continue")
+        self.cli("workflow", "check", "trip", "--strict", code=1)
+        self.assertEqual([run["continues"] for run in self.trips.runs(check=True)], [True])
+
+    def test_a_wait_in_a_noexcept_function_stops_its_run_and_no_node(self):
+        self.open(size=3, WORKFLOWS="noexcept")
+        self.confirmed("faulty", 1)
+        self.confirmed("sound", 0)
+        self.assertEqual(self.trips.result("sound", TIMEOUT_SECONDS), 0)
+        self.assertRegex(self.cli("workflow", "list", "trip", "--status=stopped"), r"faulty\tstopped")
+        self.assertRegex(self.cli("doctor", code=1), r'workflow_stopped\t.*"faulty"')
+        for node in self.cluster.nodes:
+            run = f"{TRIP}/run?key=faulty&consistency=local"
+            wait_until("the reason", lambda: "noexcept" in node.ok("GET", run).json()["reason"])  # noqa: B023
+            # The stop skips destructors.
+            node.kill()
+
     def test_runs_that_a_release_stops_are_found_and_retried(self):
         self.open()
         self.assertRegex(self.cli("workflow", "list"), r"trip\ttrips\t1\tBook\tConfirm")

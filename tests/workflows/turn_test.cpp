@@ -19,8 +19,9 @@ namespace built_in = quorate::workflow_messages;
 class lone_shard {
 public:
   /// It continues from the rows of `below`, and leaves them unchanged.
-  lone_shard(const quorate::store_view& below, const script::function& body)
-      : rows{&below}, host_{std::make_shared<const std::vector<quorate::replicated_actor>>(release(body))} {
+  lone_shard(const quorate::store_view& below, const script::function& body, std::uint32_t level = UINT32_MAX)
+      : rows{&below, level}, host_{std::make_shared<const std::vector<quorate::replicated_actor>>(
+                                 release(body))} {
     host_.set_shard(script::keyspace, 0);
     host_.enable(host_.features(), rows);
   }
@@ -48,12 +49,15 @@ public:
     return event.task();
   }
 
-  [[nodiscard]] quorate::workflow_wire::Run run() const {
-    const auto show =
-        quorate::workflow_request("script", built_in::show, "a", quorate::workflow_wire::Show{});
+  [[nodiscard]] quorate::workflow_wire::Run run() const { return report_with_steps().run(); }
+
+  [[nodiscard]] quorate::workflow_wire::Report report_with_steps() const {
+    quorate::workflow_wire::Show wanted;
+    wanted.set_with_steps(true);
+    const auto show = quorate::workflow_request("script", built_in::show, "a", wanted);
     const auto response = host_.query(show.body.view().substr(1), rows);
     REQUIRE(response.code == errc::ok);
-    return quorate::effect_rows::parse<quorate::workflow_wire::Report>(response.body).run();
+    return quorate::effect_rows::parse<quorate::workflow_wire::Report>(response.body);
   }
 
   quorate::batch_state rows;
@@ -74,6 +78,25 @@ private:
 };
 
 }  // namespace
+
+TEST_CASE("ended steps keep the digest of their messages from feature level 9 on") {
+  for (const auto level : {8U, 9U}) {
+    const quorate::probe_view empty;
+    lone_shard shard{empty,
+                     [](const Begin&, quorate::flow& flow) {
+                       flow.publish(Square{1});
+                       flow.perform<std::int64_t>(Square{2});
+                       return flow.receive<Say>().text;
+                     },
+                     level};
+    REQUIRE(shard.send(Begin{"a"}) == errc::ok);
+    REQUIRE(shard.report(shard.last_task(), 4) == errc::ok);
+    const auto journal = shard.report_with_steps().journal();
+    REQUIRE(journal.steps_size() == 3);
+    CHECK((journal.steps(0).digest() != 0) == (level == 9));
+    CHECK((journal.steps(1).digest() != 0) == (level == 9));
+  }
+}
 
 TEST_CASE("a worker's report advances its run while the event table is full") {
   const quorate::probe_view empty;

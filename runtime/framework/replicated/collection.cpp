@@ -153,9 +153,20 @@ void collection::erase_range(std::string_view from, const std::optional<std::str
 }
 
 void collection::throw_wrong_type() const {
+  throw_wrong_type({}, {});
+}
+
+void collection::throw_wrong_type(std::string_view entry, std::string_view cause) const {
   auto name = std::string_view{prefix_}.substr(name_at_);
-  throw std::runtime_error{"the data in " + quoted(take_key_string(name)) + " of the actor " +
-                           quoted(call_->actor) + " does not have the requested type"};
+  auto text = "the data in " + quoted(take_key_string(name)) + " of the actor " + quoted(call_->actor) +
+              " does not have the requested type";
+  if (call_->key)
+    text += ", for the key " + quoted(*call_->key);
+  if (!entry.empty())
+    text.append(", in the entry ").append(entry);
+  if (!cause.empty())
+    text.append(": ").append(cause);
+  throw std::runtime_error{text};
 }
 
 }  // namespace quorate::detail

@@ -2,7 +2,7 @@
 // The rows of one map or value of a replicated actor: the non-template part of quorate/state.hpp.
 #pragma once
 
-#include "runtime/framework/replicated/actor_definition.hpp"
+#include "runtime/framework/replicated/handler_level.hpp"
 
 #include <optional>
 #include <string>
@@ -45,6 +45,9 @@ public:
 
   /// Throws a std::runtime_error which says that the stored data does not have the requested type.
   [[noreturn]] void throw_wrong_type() const;
+  /// The same, with the text of the entry's key and the cause. Both may be empty.
+  [[noreturn]] void throw_wrong_type(std::string_view entry, std::string_view cause) const;
+  [[nodiscard]] const handler_call& call() const { return *call_; }
 
 private:
   [[nodiscard]] std::string row(std::string_view key) const;

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/framework/replicated/ordered_keys.hpp"
 
+#include "actors/wording.hpp"
+
 #include "actors/bytes.hpp"
 
 #include <stdexcept>
@@ -63,6 +65,10 @@ std::string take_key_string(std::string_view& in) {
       throw_wrong_key();
     text.push_back('\0');
   }
+}
+
+std::string quoted_key(std::string_view text) {
+  return quoted(text);
 }
 
 }  // namespace quorate::detail

@@ -63,4 +63,25 @@ void take_key(std::string_view& in, Key& key) {
   }
 }
 
+[[nodiscard]] std::string quoted_key(std::string_view text);
+
+/// Returns the key as an error message shows it.
+template <class Key>
+[[nodiscard]] std::string key_text(const Key& key) {
+  if constexpr (std::same_as<Key, std::string>) {
+    return quoted_key(key);
+  } else if constexpr (std::is_enum_v<Key>) {
+    return key_text(static_cast<std::underlying_type_t<Key>>(key));
+  } else if constexpr (std::integral<Key>) {
+    return std::to_string(key);
+  } else {
+    std::string text;
+    if constexpr (composite_key<Key>)
+      std::apply(
+          [&](const auto&... part) { (text.append(text.empty() ? "" : ", ").append(key_text(part)), ...); },
+          key);
+    return text;
+  }
+}
+
 }  // namespace quorate::detail

@@ -64,7 +64,7 @@ void run_progress::go_on() {
   // While the group is paused, the timer waits, and so no release of the function runs.
   if (replay_due_ms().value_or(UINT64_MAX) > now_ms_ || effects_.is_paused())
     return;
-  auto replayed = replay_run(flow_, call_.key.value(), store_, now_ms_);
+  auto replayed = replay_run(flow_, call_.key.value(), store_, now_ms_, replay_purpose::turn);
   if (replayed.how == replay_result::ending::thrown)
     handle_exception(replayed);
   else if (replayed.how == replay_result::ending::stopped)

@@ -13,14 +13,10 @@ constexpr std::size_t examined_runs_max = 4'096;
 constexpr std::uint64_t replayed_bytes_max = std::uint64_t{32} << 20;
 
 /// Returns why this program cannot continue the run, or an empty text.
-std::string replay_problem(const workflow_definition& flow, std::string_view key, const run_store& stored,
-                           std::int64_t now_ms) {
-  if (has_ended(stored.run()))
-    return {};
-  auto replayed = replay_run(flow, key, stored, static_cast<std::uint64_t>(now_ms));
+std::string replay_problem(const replay_result& replayed) {
   if (replayed.how == replay_result::ending::thrown)
     return "The workflow throws an exception: " + replayed.text.substr(0, limits::run_text_bytes_max);
-  return replayed.how == replay_result::ending::stopped ? std::move(replayed.text) : std::string{};
+  return replayed.how == replay_result::ending::stopped ? replayed.text : std::string{};
 }
 
 class run_lister {
@@ -68,14 +64,23 @@ private:
         (!wanted_.statuses().empty() && std::ranges::count(wanted_.statuses(), stored.run().status()) == 0))
       return;
     std::string problem;
+    auto continues = false;
     if (wanted_.check()) {
-      bytes_ += stored.run().bytes();
-      problem = replay_problem(flow_, key, stored, now_ms_);
+      if (has_ended(stored.run()))
+        return;
+      auto replayed =
+          replay_run(flow_, key, stored, static_cast<std::uint64_t>(now_ms_), replay_purpose::check);
+      bytes_ += stored.run().bytes() + replayed.compared_bytes;
+      problem = replay_problem(replayed);
+      continues = problem.empty();
+      if (continues)
+        problem = std::move(replayed.changed_message);
       if (problem.empty())
         return;
     }
     auto& report = *page_.add_runs() = report_of(key, std::move(stored.run()), now_ms_);
     report.set_problem(std::move(problem));
+    report.set_continues(continues);
   }
 
   const workflow_definition& flow_;

@@ -2,9 +2,10 @@
 #include "runtime/framework/workflows/run_replay.hpp"
 
 #include "actors/ensure.hpp"
-#include "actors/hash.hpp"
 #include "actors/limits.hpp"
+#include "actors/terminate_scope.hpp"
 #include "actors/wording.hpp"
+#include "runtime/framework/workflows/step_digest.hpp"
 
 #include <algorithm>
 #include <array>
@@ -27,6 +28,8 @@ struct flow_interrupt {};
 /// A function that has caught so many of them is in a loop.
 constexpr int caught_interrupts_max = 1'000;
 constexpr std::size_t shown_keys_max = 8;
+/// From this level on, an exception that may not leave a function stops the run instead of the process.
+constexpr std::uint32_t noexcept_steps_level = 9;
 
 /// The limit is far beyond that of timers, and safe to convert. NaN becomes it too.
 std::uint64_t whole_ms(double time_ms) {
@@ -52,10 +55,10 @@ bool repeats(const step_request& wanted, const Step& recorded) {
 class replayer final : public flow_steps {
 public:
   replayer(const workflow_definition& flow, std::string_view key, const run_store& stored,
-           std::uint64_t now_ms)
-      : flow_(flow), key_(key), run_(stored.run()), pages_(stored.read_pages()),
-        signals_(stored.read_signals()), now_ms_(now_ms), reached_ms_(run_.restarted_ms()),
-        caller_(&run_.caller()), random_(run_.id()), items_(run_.items()),
+           std::uint64_t now_ms, replay_purpose purpose)
+      : flow_(flow), key_(key), level_(level_of(stored.call())), purpose_(purpose), run_(stored.run()),
+        pages_(stored.read_pages()), signals_(stored.read_signals()), now_ms_(now_ms),
+        reached_ms_(run_.restarted_ms()), caller_(&run_.caller()), random_(run_.id()), items_(run_.items()),
         cancel_waits_(run_.cancel_requested() && !run_.cancel_delivered()) {
     recorded_.reserve(run_.steps());
     for (const auto& page : pages_)
@@ -67,9 +70,13 @@ public:
   }
 
   [[nodiscard]] replay_result run() && {
-    // See `interrupt`.
+    const terminate_scope noexcept_guard{[this] { leave_noexcept_function(); },
+                                         level_ >= noexcept_steps_level};
+    // See `jump_out`.
     if (setjmp(way_out_) == 0)
       call_function();
+    if (lacks_memory_)
+      throw std::bad_alloc{};
     if (next_ < recorded_.size() && result_.how != ending::waits && result_.how != ending::stopped &&
         result_.how != ending::thrown) {
       result_.how = ending::stopped;
@@ -90,6 +97,8 @@ public:
     const auto& step = *recorded_[next_];
     if (!repeats(wanted, step))
       stop(recorded_text() + ", but this program does " + describe_step(step_for(wanted)) + " there.");
+    if (requires_same_messages_ || (purpose_ == replay_purpose::check && result_.changed_message.empty()))
+      compare_messages(wanted, step);
     if (step.ended_ms() != 0)
       return outcomes_of(step);
     produce_effects(wanted, step);
@@ -120,7 +129,9 @@ public:
       result_.retention_ms = std::clamp<std::uint64_t>(
           whole_ms(time_ms), 1, std::chrono::milliseconds{limits::timer_delay_max}.count());
   }
+  void require_same_messages() override { requires_same_messages_ = true; }
 
+  [[nodiscard]] bool allows_missing_fields() const override { return level_ >= field_defaults_level; }
   [[nodiscard]] std::string_view key() const override { return key_; }
   [[nodiscard]] std::uint32_t version() const override { return run_.version(); }
   [[nodiscard]] std::int64_t now_ms() const override { return static_cast<std::int64_t>(reached_ms_); }
@@ -146,8 +157,6 @@ private:
     } catch (...) {
       end_with_exception();
     }
-    if (lacks_memory_)
-      throw std::bad_alloc{};
   }
 
   /// Only the first call counts.
@@ -189,9 +198,19 @@ private:
   [[noreturn, gnu::always_inline]] void interrupt() {
     if (++interrupts_ <= caught_interrupts_max)
       throw flow_interrupt{};
-    // A loop around `catch (...)` would block every replica for ever. The jump leaks the function's variables instead.
+    // The loop would block every replica for ever.
+    jump_out("The workflow catches the exception of a waiting step in a loop. Do not use catch (...).");
+  }
+
+  [[noreturn]] void leave_noexcept_function() {
+    jump_out("The workflow calls a step, or throws, in a noexcept function or a destructor. Move it out of "
+             "there.");
+  }
+
+  /// Stops the run where no exception can leave the function. This leaks the function's variables.
+  [[noreturn]] void jump_out(const char* why) {
     result_.how = ending::stopped;
-    result_.text = "The workflow catches the exception of a waiting step in a loop. Do not use catch (...).";
+    result_.text = why;
     std::longjmp(way_out_, 1);
   }
 
@@ -199,6 +218,44 @@ private:
 
   [[nodiscard]] std::string recorded_text() const {
     return "Step " + std::to_string(next_ + 1) + " was " + describe_step(*recorded_[next_]);
+  }
+
+  void compare_messages(const step_request& wanted, const Step& step) {
+    if (!wanted.encode || sends_same_messages(wanted, step))
+      return;
+    auto text = recorded_text() + ", but this program sends another message there.";
+    if (requires_same_messages_)
+      stop(std::move(text));
+    result_.changed_message = std::move(text);
+  }
+
+  /// A message that is about to be sent again may differ, since that is how a release repairs it.
+  bool sends_same_messages(const step_request& wanted, const Step& step) {
+    for (std::size_t item = 0; const auto& state : step.items()) {
+      if (!state.has_again_ms() && digest_of(wanted, item) != state.digest())
+        return false;
+      ++item;
+    }
+    if (step.digest() == 0)
+      return true;
+    std::uint32_t digest = 0;
+    for (std::size_t item = 0; item < wanted.count; ++item)
+      digest = step_digest(digest, digest_of(wanted, item).value_or(0));
+    return digest == step.digest();
+  }
+
+  /// Returns nothing if the message cannot be encoded. The recorded one could, so it is another.
+  std::optional<std::uint32_t> digest_of(const step_request& wanted, std::size_t item) {
+    try {
+      const auto message = wanted.encode(item);
+      result_.compared_bytes += message.body.size();
+      return message_digest(wanted.target, message);
+    } catch (const std::bad_alloc&) {
+      lacks_memory_ = true;
+      return std::nullopt;
+    } catch (...) {
+      return std::nullopt;
+    }
   }
 
   std::vector<step_outcome> outcomes_of(const Step& step) {
@@ -231,6 +288,8 @@ private:
     }
     if (step.kind() == Step::SEND || step.kind() == Step::PUBLISH) {
       produce_effect(wanted, 0, 0);
+      if (level_ >= step_digests_level)
+        step.set_digest(step_digest(0, result_.effects.back().ticket.digest()));
       return step;
     }
     if (step.kind() == Step::RECEIVE && take_signal(step))
@@ -301,12 +360,13 @@ private:
     effect.ticket.set_step(static_cast<std::uint32_t>(next_));
     effect.ticket.set_item(static_cast<std::uint32_t>(item));
     effect.ticket.set_attempt(attempt);
-    effect.ticket.set_digest(static_cast<std::uint32_t>(
-        hash_bytes(hash_bytes(hash_bytes(0, effect.target), effect.message.type), effect.message.body)));
+    effect.ticket.set_digest(message_digest(effect.target, effect.message));
   }
 
   const workflow_definition& flow_;
   std::string_view key_;
+  std::uint32_t level_;
+  replay_purpose purpose_;
   const workflow_wire::Run& run_;
   std::vector<workflow_wire::Page> pages_;
   std::map<std::uint64_t, workflow_wire::Signal> signals_;
@@ -319,6 +379,7 @@ private:
   prng random_;
   std::size_t items_;
   bool cancel_waits_;
+  bool requires_same_messages_ = false;
 
   replay_result result_;
   bool has_left_ = false;  ///< `result_` is decided
@@ -331,9 +392,9 @@ private:
 }  // namespace
 
 replay_result replay_run(const workflow_definition& flow, std::string_view key, const run_store& stored,
-                         std::uint64_t now_ms) {
+                         std::uint64_t now_ms, replay_purpose purpose) {
   ENSURE(stored.exists() && !has_ended(stored.run()), "only an unfinished run can be replayed");
-  return replayer{flow, key, stored, now_ms}.run();
+  return replayer{flow, key, stored, now_ms, purpose}.run();
 }
 
 bool is_interruptible(const Step& step) {

@@ -33,12 +33,18 @@ struct replay_result {
   std::map<std::uint64_t, workflow_wire::Signal> signals;  ///< that the new steps have taken
   std::string note;
   std::uint64_t retention_ms = 0;  ///< 0: the default
+  std::string
+      changed_message;  ///< names the first recorded step that now sends something else, if they were compared
+  std::uint64_t compared_bytes = 0;
 };
+
+/// A check also compares the messages of the recorded steps, which a turn does only if the function asks for it.
+enum class replay_purpose : bool { turn, check };
 
 /// Writes nothing, and reads all rows before the user's code runs, so that this code cannot catch a failure of the store.
 /// Invariant: the run goes on only if the function has repeated every recorded step.
 [[nodiscard]] replay_result replay_run(const workflow_definition& flow, std::string_view key,
-                                       const run_store& stored, std::uint64_t now_ms);
+                                       const run_store& stored, std::uint64_t now_ms, replay_purpose purpose);
 
 /// Whether a cancellation ends such a step. It waits for a question, whose effect the run must know in order to undo it.
 [[nodiscard]] bool is_interruptible(const workflow_wire::Step& step);

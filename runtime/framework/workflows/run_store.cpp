@@ -2,6 +2,7 @@
 #include "runtime/framework/workflows/run_store.hpp"
 
 #include "runtime/framework/effects/effect_rows.hpp"
+#include "runtime/framework/workflows/step_digest.hpp"
 
 #include <algorithm>
 
@@ -14,6 +15,10 @@ constexpr std::size_t tail_bytes_max = std::size_t{8} << 10;
 
 std::string number_key(std::int64_t number) {
   return ordered_key(static_cast<std::uint64_t>(number));
+}
+
+bool has_messages(const workflow_wire::Step& step) {
+  return step.kind() != workflow_wire::Step::RECEIVE && step.kind() != workflow_wire::Step::SLEEP;
 }
 
 }  // namespace
@@ -107,6 +112,9 @@ void run_store::end_step(std::uint64_t now_ms) {
     outcome = effect_rows::parse<effect_wire::Outcome>(*row);
     rows.erase(number_key(item));
   }
+  if (has_messages(*step) && level_of(call_) >= step_digests_level)
+    for (const auto& item : step->items())
+      step->set_digest(step_digest(step->digest(), item.digest()));
   step->clear_items();
   step->set_ended_ms(now_ms);
 }

@@ -21,6 +21,7 @@ public:
   [[nodiscard]] bool exists() const { return run_.id() != 0; }
   [[nodiscard]] workflow_wire::Run& run() { return run_; }
   [[nodiscard]] const workflow_wire::Run& run() const { return run_; }
+  [[nodiscard]] const handler_call& call() const { return call_; }
   /// Returns null if no step is open.
   [[nodiscard]] workflow_wire::Step* open_step();
   /// The pages before the run's tail.

@@ -16,7 +16,7 @@ struct step_request {
   std::string_view target = {};
   std::vector<std::string> types = {};
   std::size_t count = 1;
-  /// Encodes one of its `count` messages. It is called only if that has to be sent.
+  /// Encodes one of its `count` messages. It is called only if that has to be sent or compared.
   std::function<outgoing_message(std::size_t item)> encode = {};
   std::string result_type = {};
   std::optional<double> timeout_ms = {};
@@ -45,7 +45,9 @@ public:
   [[noreturn]] virtual void refuse_outcome() = 0;
   virtual void set_status(std::string_view text) = 0;
   virtual void set_retention(double time_ms) = 0;
+  virtual void require_same_messages() = 0;
 
+  [[nodiscard]] virtual bool allows_missing_fields() const = 0;
   [[nodiscard]] virtual std::string_view key() const = 0;
   [[nodiscard]] virtual std::uint32_t version() const = 0;
   [[nodiscard]] virtual std::int64_t now_ms() const = 0;

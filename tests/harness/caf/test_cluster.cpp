@@ -2,20 +2,26 @@
 #include "quorate/test_cluster.hpp"
 
 #include "actors/storage_failure.hpp"
+#include "actors/terminate_scope.hpp"
 #include "actors/wording.hpp"
 #include "runtime/embed/local_cluster.hpp"
 #include "runtime/framework/pools/instances/pool_host.hpp"
 #include "runtime/machines/actor_machine.hpp"
 #include "runtime/members/member_features.hpp"
 #include "tests/harness/caf/deterministic_system.hpp"
+#include "tests/harness/caf/replica_comparison.hpp"
 
 #include <algorithm>
+#include <cstdio>
 #include <deque>
 #include <stdexcept>
 
 namespace quorate {
 
 namespace {
+
+/// Within this time, every replica executes what one of them has.
+constexpr duration catch_up_time = std::chrono::milliseconds{200};
 
 /// Joins the results of `inspect` for group 0 and each keyspace.
 template <class Inspect>
@@ -30,6 +36,10 @@ auto of_all_groups(std::set<std::string> keyspaces, std::uint64_t seed, Inspect 
     all.insert(all.end(), found->begin(), found->end());
   }
   return all;
+}
+
+void print_test_warning(const std::string& text) {
+  std::fprintf(stderr, "quorate: warning: %s\n", printable(text).c_str());
 }
 
 }  // namespace
@@ -55,9 +65,7 @@ struct detail::simulation_owner::parts {
           level == severity::error && (line.find("state diverged") != std::string::npos ||
                                        line.find("states differ") != std::string::npos);
       if (reports_divergence && failure.empty())
-        failure = "replicas differ with seed " + std::to_string(seed) + ", so a command of an actor" +
-                  actor_names + " is not deterministic; use state.now() and state.random(). " +
-                  std::string{role} + ": " + line;
+        failure = divergence_text(std::string{role} + ": " + line);
     };
     options.fatal = [this](node_id node, const std::string& why) {
       if (failure.empty())
@@ -65,7 +73,9 @@ struct detail::simulation_owner::parts {
             "node " + std::to_string(node.value) + " failed with seed " + std::to_string(seed) + ": " + why;
     };
     options.between = [this](node_id, node_id, const role_address&, const caf::strong_actor_ptr& handle) {
-      return testing::spawn_faulty_link(scheduler, handle, faults);
+      auto link = testing::spawn_faulty_link(scheduler, handle, faults);
+      links.insert(link->id());
+      return link;
     };
     options.wall_clock = [this](node_id node, time_point) { return calendar_time() + clock_offsets[node]; };
     options.may_follow_plan = [this](const shards::Shard& row, const wire::Epoch& current) {
@@ -75,6 +85,11 @@ struct detail::simulation_owner::parts {
       return std::ranges::count(held, shard) == 0;
     };
     return options;
+  }
+
+  [[nodiscard]] std::string divergence_text(const std::string& detail) const {
+    return "replicas differ with seed " + std::to_string(seed) + ", so a command of an actor" + actor_names +
+           " is not deterministic; use state.now() and state.random(). " + detail;
   }
 
   /// While the result lives, a node that cannot continue with its state fails the test instead of ending the process.
@@ -96,7 +111,10 @@ struct detail::simulation_owner::parts {
   }
 
   std::uint64_t seed;
+  int uncaught_before = std::uncaught_exceptions();
   std::string actor_names;  ///< in parentheses, after a space
+  bool has_later_release = false;
+  std::set<caf::actor_id> links;
   duration skipped{};
   std::map<node_id, duration> clock_offsets;
   // During `upgrade`:
@@ -138,6 +156,7 @@ test_cluster::test_cluster(std::in_place_t, const cluster_program& program, cons
                                            options.balancer, options.sync, options.protocol_options,
                                            options.balancer_options, options.sync_options}),
       response_time_max_(2 * options.handles.timeout + std::chrono::seconds{30}) {
+  terminate_scope::install_handler();
   std::vector<std::string> names;
   names.reserve(program.actors.size());
   for (const auto& actor : program.actors)
@@ -147,8 +166,28 @@ test_cluster::test_cluster(std::in_place_t, const cluster_program& program, cons
   finish_crashes_ = [this] { parts_->drain(); };
 }
 
+void test_cluster::compare_replicas(bool may_throw) {
+  // The test has been told of a failure already.
+  if (!parts_->failure.empty() || std::uncaught_exceptions() > parts_->uncaught_before)
+    return;
+  disconnect();
+  auto difference = testing::differing_replicas(local_nodes());
+  // The handlers of a later release may refer to variables that were declared after the cluster, and are gone.
+  if (difference.empty() && !parts_->has_later_release) {
+    const auto contained = parts_->contain_failures();
+    testing::run_only_nodes(system(), parts_->links, catch_up_time);
+    difference = testing::differing_replicas(local_nodes());
+  }
+  if (difference.empty())
+    return;
+  if (may_throw)
+    throw std::runtime_error{parts_->divergence_text(difference)};
+  print_test_warning(parts_->divergence_text(difference));
+}
+
 void test_cluster::restart(int node, std::vector<replicated_actor> actors) {
   set_program(node, std::move(actors));
+  parts_->has_later_release = true;
   crash(node);
   restart(node);
 }
@@ -243,14 +282,22 @@ void test_cluster::upgrade(const std::vector<replicated_actor>& actors,
 }
 
 void test_cluster::check_replays(const replicated_actor& workflow) {
-  const auto found =
-      list_runs(workflow.name, workflow.keyspace.value_or(default_keyspace()), {.check = true, .limit = 1});
-  if (!found)
-    throw std::runtime_error{"the runs of the workflow " + workflow.name +
-                             " cannot be checked: " + error_message(found.error())};
-  if (!found->runs.empty())
-    throw std::runtime_error{"the new release cannot continue the run \"" + found->runs.front().key +
-                             "\" of the workflow " + workflow.name + ": " + found->runs.front().problem};
+  auto has_warned = false;
+  for (std::optional<std::string> from{""}; from;) {
+    const auto found = list_runs(workflow.name, workflow.keyspace.value_or(default_keyspace()),
+                                 {.check = true, .from = *from});
+    if (!found)
+      throw std::runtime_error{"the runs of the workflow " + workflow.name +
+                               " cannot be checked: " + error_message(found.error())};
+    for (const auto& run : found->runs) {
+      const auto text = "the run \"" + run.key + "\" of the workflow " + workflow.name + ": " + run.problem;
+      if (!run.continues)
+        throw std::runtime_error{"the new release cannot continue " + text};
+      if (!std::exchange(has_warned, true))
+        print_test_warning(text);
+    }
+    from = found->next;
+  }
 }
 
 void test_cluster::run_for(std::chrono::nanoseconds time) {

@@ -127,8 +127,9 @@ TEST_CASE("a map's integer types can be widened, and other changes are errors") 
   rows.typed.map<colour, std::int16_t>("m").put(colour::red, -5);
   CHECK(rows.typed.map<std::int64_t, std::int64_t>("m").get(3) == -5);
   CHECK(rows.typed.map<colour, int>("m").scan().at(0).first == colour::red);
-  CHECK_THROWS_WITH((void)(rows.typed.map<int, double>("m").get(3)),
-                    R"(the data in "m" of the actor "shop" does not have the requested type)");
+  CHECK_THROWS_WITH(
+      (void)(rows.typed.map<int, double>("m").get(3)),
+      R"(the data in "m" of the actor "shop" does not have the requested type, in the entry 3)");
   CHECK_THROWS_AS((void)(rows.typed.map<std::string, int>("m").scan()), std::runtime_error);
   CHECK_THROWS_AS((void)(rows.typed.map<bool, int>("m").scan()), std::runtime_error);
   CHECK_THROWS_AS((rows.typed.map<std::string, int>("s").put(std::string(4000, 'k'), 1)), rejection);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The workflows that main.cpp runs if WORKFLOWS is set, for workflows_test.py. With WORKFLOWS=changed, it is a release
-// that cannot replay the runs of the first.
+// that cannot replay the runs of the first. With `renumbered` its tasks differ, and with `noexcept` it waits in such a function.
 #pragma once
 
 #include "quorate/messages.hpp"
@@ -34,19 +34,26 @@ struct anywhere {
   static std::string key(const Book& book) { return book.trip; }
   static std::string key(const Confirm& confirm) { return confirm.trip; }
 
-  bool is_changed = false;
+  std::string release;
+
+  // NOLINTNEXTLINE(bugprone-exception-escape): the mistake under test
+  static void sleep_without_exceptions(quorate::flow& flow) noexcept {
+    flow.sleep(std::chrono::milliseconds{1});
+  }
 
   [[nodiscard]] std::int64_t run(const Book& book, quorate::flow& flow) const {
     if (book.quotes < 0)
       throw quorate::rejection{"The number of quotes is negative."};
-    if (is_changed)
+    if (release == "changed")
       flow.sleep(std::chrono::milliseconds{1});
     flow.set_status("unconfirmed");
     flow.receive<Confirm>();
     flow.set_status("confirmed");
+    if (release == "noexcept" && book.quotes > 0)
+      sleep_without_exceptions(flow);
     std::vector<GetQuote> tasks;
     for (std::int64_t number = 1; number <= book.quotes; ++number)
-      tasks.push_back({book.trip, number});
+      tasks.push_back({book.trip, release == "renumbered" ? -number : number});
     const quorate::task_options options{.attempts_max = 3, .pause = std::chrono::milliseconds{10}};
     std::int64_t sum = 0;
     for (const auto& quote : flow.perform_all<Quote>(tasks, options))
@@ -60,7 +67,7 @@ struct in_keyspace : anywhere {
 };
 
 inline std::vector<quorate::replicated_actor> workflows(std::string_view release) {
-  const anywhere instance{release == "changed"};
+  const anywhere instance{std::string{release}};
   return {quorate::make_workflow("trip", in_keyspace{instance}), quorate::make_workflow("errand", instance)};
 }
 

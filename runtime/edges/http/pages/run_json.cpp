@@ -92,6 +92,8 @@ void append_run(std::string& out, const workflow_wire::Report& report) {
   append_text_if_set(out, "status_text", run.note());
   append_text_if_set(out, "reason", run.reason());
   append_text_if_set(out, "problem", report.problem());
+  if (report.continues())
+    out += R"(,"continues":true)";
   append_number(out += R"(,"version":)", run.version());
   append_number(out += R"(,"started_ms":)", run.started_ms());
   append_number_if_set(out, "ended_ms", run.ended_ms());

@@ -69,6 +69,8 @@ bool register_message_name(std::string (*name)(), const inspected_type* type) no
 
 /// Whether `in` reads a JSON object that lacks this field.
 [[nodiscard]] bool json_omits(caf::deserializer& in, caf::string_view field);
+/// Call it after this field has failed to load. Returns whether the stored struct merely lacks it, and decoding may continue.
+[[nodiscard]] bool keeps_default(caf::deserializer& in, caf::string_view field);
 
 /// Convert a Protobuf message within a struct. They return nothing unless the inspector is one for JSON.
 [[nodiscard]] std::optional<bool> inspect_as_json(caf::deserializer& in, google::protobuf::Message& message);

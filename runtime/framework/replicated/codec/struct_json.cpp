@@ -156,7 +156,7 @@ std::optional<struct_json> struct_to_json(const inspected_type& type, std::strin
   try {
     const auto object = make_inspected(type);
     json_builder out;
-    if (!decode_inspected(bytes, type.load, object.get()) || !type.save(out, object.get()))
+    if (!decode_inspected(bytes, type.load, object.get(), {}) || !type.save(out, object.get()))
       return std::nullopt;
     return out.result();
   } catch (...) {

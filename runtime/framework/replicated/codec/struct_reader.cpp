@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Reads the format of struct_format.hpp from untrusted bytes.
+#include "actors/wording.hpp"
 #include "runtime/encoding/varint.hpp"
+#include "runtime/framework/replicated/codec/inspected_type.hpp"
 #include "runtime/framework/replicated/codec/struct_format.hpp"
 #include "runtime/framework/replicated/codec/value_codec.hpp"
 
@@ -42,9 +44,40 @@ class struct_reader final : public caf::deserializer {
 public:
   using type_list = caf::span<const caf::type_id_t>;
 
-  explicit struct_reader(std::string_view bytes) : rest_(bytes) {}
+  struct_reader(std::string_view bytes, bool allows_missing_fields)
+      : rest_(bytes), allows_missing_fields_(allows_missing_fields) {}
 
-  [[nodiscard]] bool at_end() const { return rest_.empty(); }
+  [[nodiscard]] bool at_end() const { return rest_.empty() && open_.empty(); }
+
+  /// If the missing field was that of an inner object with the same name, that object stays open, and so `at_end` fails.
+  [[nodiscard]] bool keep_default(std::string_view name) {
+    if (!allows_missing_fields_ || fault_ != fault::missing || missing_ != name || open_.empty())
+      return false;
+    open_.back().defaulted = name;
+    fault_ = fault::none;
+    return true;
+  }
+
+  /// Names the field at which decoding has stopped. Empty outside a struct.
+  [[nodiscard]] std::string cause() const {
+    std::string path;
+    const auto extend_path = [&](std::string_view name) {
+      path.append(path.empty() || name.empty() ? "" : ".").append(name);
+    };
+    for (const auto& object : open_)
+      extend_path(object.field);
+    if (fault_ != fault::none)
+      extend_path(missing_);
+    if (path.empty())
+      return {};
+    if (fault_ == fault::none)
+      return "its field " + quorate::quoted(path) + " has another type";
+    if (fault_ == fault::missing)
+      return "it lacks the field " + quorate::quoted(path) + ", which has no default" +
+             (allows_missing_fields_ ? "" : " below feature level 9");
+    return "it lacks the field " + quorate::quoted(path) +
+           " and has an unknown one; keep a renamed member's name, or make a new one a std::optional";
+  }
 
   bool fetch_next_object_type(caf::type_id_t&) override { return false; }
   bool begin_object(caf::type_id_t, caf::string_view) override {
@@ -52,12 +85,18 @@ public:
     if (++depth_ > struct_depth_max || !read_bytes(rest_, fields))
       return false;
     open_.push_back({fields, rest_});
-    for (std::string_view field_name, field_value; !fields.empty();)
+    for (std::string_view field_name, field_value; !fields.empty(); ++open_.back().unread)
       if (!read_bytes(fields, field_name) || !read_bytes(fields, field_value))
         return false;
     return true;
   }
   bool end_object() override {
+    if (auto& object = open_.back(); !object.defaulted.empty() && object.unread > 0) {
+      object.field = {};
+      missing_ = object.defaulted;
+      fault_ = fault::renamed;
+      return false;
+    }
     rest_ = open_.back().after;
     open_.pop_back();
     --depth_;
@@ -66,15 +105,22 @@ public:
 
   bool begin_field(caf::string_view name) override {
     auto is_present = false;
-    return begin_field(name, is_present) && is_present;
+    if (begin_field(name, is_present) && !is_present) {
+      missing_.assign(name.data(), name.size());
+      fault_ = fault::missing;
+    }
+    return is_present;
   }
   bool begin_field(caf::string_view name, bool& is_present) override {
-    auto fields = open_.back().fields;
+    auto& object = open_.back();
+    auto fields = object.fields;
     is_present = false;
-    for (std::string_view found; !is_present && read_bytes(fields, found) && read_bytes(fields, rest_);)
-      is_present = found == std::string_view{name.data(), name.size()};
-    if (!is_present)
-      rest_ = {};
+    while (!is_present && read_bytes(fields, object.field) && read_bytes(fields, rest_))
+      is_present = object.field == std::string_view{name.data(), name.size()};
+    if (is_present)
+      --object.unread;
+    else
+      object.field = rest_ = {};
     return true;
   }
   bool begin_field(caf::string_view name, type_list types, std::size_t& index) override {
@@ -152,7 +198,11 @@ private:
   struct open_object {
     std::string_view fields;
     std::string_view after;
+    std::ptrdiff_t unread = 0;        ///< the number of its stored fields that nothing has asked for
+    std::string_view field = {};      ///< the stored one that is being read
+    std::string_view defaulted = {};  ///< the last one that has kept its default
   };
+  enum class fault : std::uint8_t { none, missing, renamed };
 
   bool read_alternative(type_list types, std::size_t& index) {
     std::uint64_t number = 0;
@@ -192,13 +242,30 @@ private:
   std::string_view rest_;  ///< of the innermost field, or of the whole input
   std::vector<open_object> open_;
   std::size_t depth_ = 0;
+  bool allows_missing_fields_;
+  fault fault_ = fault::none;
+  std::string missing_;  ///< the field of `fault_`
 };
 
 }  // namespace
 
 bool decode_inspected(std::string_view bytes, bool (*load)(caf::deserializer&, void*), void* value) {
-  struct_reader reader{bytes};
-  return load(reader, value) && reader.at_end();
+  return decode_inspected(bytes, load, value, {.allows_missing_fields = false});
+}
+
+bool decode_inspected(std::string_view bytes, bool (*load)(caf::deserializer&, void*), void* value,
+                      const decode_options& options) {
+  struct_reader reader{bytes, options.allows_missing_fields};
+  if (load(reader, value) && reader.at_end())
+    return true;
+  if (options.cause != nullptr)
+    *options.cause = reader.cause();
+  return false;
+}
+
+bool keeps_default(caf::deserializer& in, caf::string_view field) {
+  auto* reader = dynamic_cast<struct_reader*>(&in);
+  return reader != nullptr && reader->keep_default({field.data(), field.size()});
 }
 
 }  // namespace quorate::detail

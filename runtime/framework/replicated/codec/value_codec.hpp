@@ -29,6 +29,15 @@ concept protobuf_message = std::derived_from<T, google::protobuf::Message>;
 [[nodiscard]] bool decode_inspected(std::string_view bytes, bool (*load)(caf::deserializer&, void*),
                                     void* value);
 
+struct decode_options {
+  /// A struct of QUORATE_FIELDS keeps the default of a member that the bytes lack, unless they also have an unknown field.
+  bool allows_missing_fields = true;
+  /// If not null, it gets a clause that names the field at which decoding has failed.
+  std::string* cause = nullptr;
+};
+[[nodiscard]] bool decode_inspected(std::string_view bytes, bool (*load)(caf::deserializer&, void*),
+                                    void* value, const decode_options& options);
+
 /// Returns the value of message_handler::response_name for T.
 template <class T>
 [[nodiscard]] std::string response_name() {
