@@ -38,6 +38,14 @@ def wait_until_loading(*nodes):
         wait_until(f"{node.name} to load", lambda: node.request_once("GET", "/cluster").json().get("loading"))
 
 
+def wait_until_logged(node):
+    """Waits until a start would replay all that the node has executed."""
+    # The status page follows the log by one report.
+    time.sleep(0.2)
+    applied = node.ok("GET", "/cluster").json()["log"]["applied"]
+    wait_until(f"{node.name}'s log", lambda: node.ok("GET", "/cluster").json()["log"]["durable"] >= applied)
+
+
 def store_long_value(nodes):
     """Leaves the value in a blob file of each node, and in no cache."""
     nodes[0].ok("PUT", "/kv/long" + WAIT, os.urandom(4096))
@@ -57,9 +65,9 @@ class Histories(unittest.TestCase):
             with Gateway(n1) as gateway:
                 differs = {"key": b"long", "target": "VALUE", "result": "NOT_EQUAL", "value": b"-"}
                 gateway("kv/txn", compare=[differs], success=[{"request_put": {"key": b"compared"}}])
-            # The next writes take the transaction into the journal's log, from which a start replays it.
-            for node in 2 * old:
+            for node in old:
                 put(node, "old")
+                wait_until_logged(node)
             for node in old:
                 node.kill()
             force_new_epoch(n1.stop())

@@ -3,6 +3,7 @@
 
 #include "actors/joined_key.hpp"
 #include "actors/wording.hpp"
+#include "runtime/framework/replicated/handler_level.hpp"
 #include "runtime/framework/replicated/ordered_keys.hpp"
 
 #include <algorithm>
@@ -160,6 +161,9 @@ void collection::throw_wrong_type(std::string_view entry, std::string_view cause
   auto name = std::string_view{prefix_}.substr(name_at_);
   auto text = "the data in " + quoted(take_key_string(name)) + " of the actor " + quoted(call_->actor) +
               " does not have the requested type";
+  // A handler may catch the error and store its text, so members of earlier releases must give the same.
+  if (level_of(*call_) < field_defaults_level)
+    throw std::runtime_error{text};
   if (call_->key)
     text += ", for the key " + quoted(*call_->key);
   if (!entry.empty())

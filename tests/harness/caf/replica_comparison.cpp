@@ -53,6 +53,7 @@ void run_only_nodes(caf::actor_system& system, const std::set<caf::actor_id>& li
     const auto* actor = dynamic_cast<caf::scheduled_actor*>(job);
     return actor != nullptr && (links.contains(actor->id()) || is_part_of_node(actor->name()));
   };
+  const std::set<caf::resumable*> woken_before{jobs.begin(), jobs.end()};
   std::vector<caf::resumable*> held;
   for (duration passed{}; passed < time; passed += time_step) {
     for (auto count = 0; count < jobs_per_step_max && !jobs.empty(); ++count) {
@@ -68,7 +69,8 @@ void run_only_nodes(caf::actor_system& system, const std::set<caf::actor_id>& li
   jobs.insert(jobs.end(), held.begin(), held.end());
   for (auto* job : std::vector<caf::resumable*>{jobs.begin(), jobs.end()})
     if (auto* actor = dynamic_cast<caf::scheduled_actor*>(job);
-        actor != nullptr && !is_of_nodes(job) && !std::string_view{actor->name()}.starts_with("quorate."))
+        actor != nullptr && !is_of_nodes(job) && !woken_before.contains(job) &&
+        !std::string_view{actor->name()}.starts_with("quorate."))
       caf::anon_send<caf::message_priority::high>(caf::actor_cast<caf::actor>(actor),
                                                   caf::exit_msg{{}, caf::exit_reason::kill});
 }

@@ -69,10 +69,8 @@ TEST_CASE(
 }
 
 TEST_CASE("below feature level 9, only a query uses a member's default") {
-  CHECK_THROWS_WITH(
-      read_as<extended>(8),
-      R"(the data in "cart" of the actor "shop" does not have the requested type, for the key "ada", )"
-      R"(in the entry "tea", 2: it lacks the field "inner.note", which has no default below feature level 9)");
+  CHECK_THROWS_WITH(read_as<extended>(8),
+                    R"(the data in "cart" of the actor "shop" does not have the requested type)");
   CHECK(read_as<extended>(8, true).note == "none");
 }
 
@@ -80,6 +78,7 @@ TEST_CASE("a renamed field, a field of another type and a field without a defaul
   CHECK_THROWS_WITH(read_as<renamed>(),
                     doctest::Contains(R"(lacks the field "inner.total" and has an unknown one)"));
   CHECK_THROWS_WITH(read_as<retyped>(), doctest::Contains(R"(its field "inner.amount" has another type)"));
+  CHECK_THROWS_WITH(read_as<retyped>(), doctest::Contains(R"(for the key "ada", in the entry "tea", 2: )"));
   // The missing field has the name of the field that contains it.
   CHECK_THROWS_AS(read_as<handwritten>(), std::runtime_error);
 }

@@ -73,8 +73,7 @@ public:
     if (fault_ == fault::none)
       return "its field " + quorate::quoted(path) + " has another type";
     if (fault_ == fault::missing)
-      return "it lacks the field " + quorate::quoted(path) + ", which has no default" +
-             (allows_missing_fields_ ? "" : " below feature level 9");
+      return "it lacks the field " + quorate::quoted(path) + ", which has no default";
     return "it lacks the field " + quorate::quoted(path) +
            " and has an unknown one; keep a renamed member's name, or make a new one a std::optional";
   }
