@@ -22,6 +22,7 @@ enum class command_kind : std::uint8_t {
   access = 4,     ///< an access::Change: users, roles and tokens; from level 2 on
   shard_map = 5,  ///< a shards::Command, in group 0; from level 5 on
   cut = 6,        ///< a cuts::Command, from a node; it may be executed twice; from level 6 on
+  program = 7,    ///< a wire::ProgramCommand, from a replica; it may be executed twice; from level 9 on
 };
 
 /// The session in the ids of commands that belong to none: of nodes' own roles.

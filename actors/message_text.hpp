@@ -29,6 +29,8 @@ constexpr std::string_view word_of(command_kind kind) {
     return "map ";
   case command_kind::cut:
     return "cut ";
+  case command_kind::program:
+    return "program ";
   }
   return "unknown ";
 }

@@ -55,6 +55,10 @@ public:
   void erase_range(std::string from, std::string to) {
     ops_.push_back({op::kind::erase_range, std::move(from), std::move(to)});
   }
+  void append(store_batch more) {
+    for (auto& one : more.ops_)
+      ops_.push_back(std::move(one));
+  }
   [[nodiscard]] const std::vector<op>& ops() const { return ops_; }
   [[nodiscard]] bool empty() const { return ops_.empty(); }
   void clear() { ops_.clear(); }

@@ -63,10 +63,11 @@ struct undelivered {
   Message message;
   std::string reason;  ///< the text of a `rejection`; other exceptions have a fixed text
 
-  /// True if the handler threw a `rejection`. False for a bug: another exception, whose text is in the nodes' logs, or a
-  /// message that the target could not decode or run.
+  /// True if the handler threw a `rejection`. False for a bug: another exception, whose text is in the nodes' logs, a
+  /// crash, or a message that the target could not decode or run.
   [[nodiscard]] bool rejected() const {
     return reason != failure_texts::thrown && !reason.ends_with(failure_texts::malformed) &&
+           !reason.ends_with(failure_texts::suspended) &&
            reason.find(failure_texts::misplaced) == std::string::npos;
   }
 };

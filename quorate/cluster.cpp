@@ -2,6 +2,7 @@
 #include "quorate/cluster.hpp"
 
 #include "actors/ensure.hpp"
+#include "actors/hash.hpp"
 #include "actors/limits.hpp"
 #include "actors/rows.hpp"
 #include "actors/wording.hpp"
@@ -9,6 +10,7 @@
 #include "runtime/access/rules.hpp"
 #include "runtime/client/in_process_backend.hpp"
 #include "runtime/embed/local_cluster.hpp"
+#include "runtime/framework/workflows/workflow_definition.hpp"
 #include "runtime/machines/actor_machine.hpp"
 #include "runtime/setup/pools_of_spec.hpp"
 #include "runtime/shards/shard_limits.hpp"
@@ -50,6 +52,19 @@ shared_pools checked_pools(const cluster_program& program) {
         std::holds_alternative<failure>(roles))
       throw std::invalid_argument{std::get<failure>(roles).message};
   return pools;
+}
+
+/// All programs are in one executable here, so their classes stand for their builds.
+std::uint64_t program_id_of(const std::vector<replicated_actor>& actors, std::uint64_t release) {
+  auto id = release;
+  for (const auto& actor : actors) {
+    id = hash_bytes(id + actor.version, actor.name);
+    for (const auto& handler : actor.handlers)
+      id = hash_bytes(hash_bytes(id, handler.name), handler.run.target_type().name());
+    if (actor.workflow)
+      id = hash_bytes(id, actor.workflow->run.target_type().name());
+  }
+  return id | 1U;
 }
 
 }  // namespace
@@ -96,6 +111,7 @@ cluster::cluster(cluster_program program, const local_options* internals, caf::a
                                           .seed = seed,
                                           .more_awaited_keyspaces = keyspaces_});
   connect(backend_, options.handles, seed);
+  settings.program = program_id_of(actors, 0);
   settings.make_machine = actor_machine(std::move(actors));
   nodes_ = std::make_unique<local_cluster>(system, spec, std::move(settings));
   for (const auto node : nodes_->nodes())
@@ -127,9 +143,21 @@ void cluster::restart(int node) {
 }
 
 void cluster::set_program(int node, std::vector<replicated_actor> actors) {
+  set_program(node, std::move(actors), 0);
+}
+
+void cluster::set_program(int node, std::vector<replicated_actor> actors, std::uint64_t release) {
   if (const auto failed = check_actors(actors))
     throw std::invalid_argument{failed->message};
-  nodes_->set_program(id_of(node), actor_machine(std::move(actors)));
+  const auto id = program_id_of(actors, release);
+  nodes_->set_program(id_of(node), actor_machine(std::move(actors)), id);
+}
+
+void cluster::stop_cleanly(int node) {
+  if (!nodes_->host_of(id_of(node)))
+    return;
+  crash(node);
+  nodes_->mark_stopped_cleanly(id_of(node));
 }
 
 void cluster::set_pools(int node, const cluster_program& program) {
@@ -151,8 +179,11 @@ int cluster::add_node() {
   const auto outcome = std::make_shared<std::optional<client_reply>>();
   if (drive_(is_founded))
     nodes_->add(name, [outcome](client_reply reply) { *outcome = std::move(reply); });
-  const auto is_answered = drive_([&] { return outcome->has_value(); });
-  size_ = static_cast<int>(nodes_->nodes().size());
+  const auto is_answered = drive_([&] {
+    // A test cluster may have to restart the new node meanwhile.
+    size_ = static_cast<int>(nodes_->nodes().size());
+    return outcome->has_value();
+  });
   if (!is_answered || (*outcome)->code != errc::ok)
     throw std::runtime_error{name + " was not added: " +
                              (is_answered ? std::string{(*outcome)->body.view()} : "no majority answers")};

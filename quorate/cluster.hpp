@@ -72,6 +72,10 @@ protected:
   [[nodiscard]] node_id id_of(int node) const;
   /// The node runs these actors from its next start on. Throws std::invalid_argument for an invalid name.
   void set_program(int node, std::vector<replicated_actor> actors);
+  /// Actors of the same classes are one program, unless their `release` differs.
+  void set_program(int node, std::vector<replicated_actor> actors, std::uint64_t release);
+  /// Like `crash`, but the node first stores all that it has executed.
+  void stop_cleanly(int node);
   /// The same for its pools. Throws std::invalid_argument for an invalid name or option.
   void set_pools(int node, const cluster_program& program);
   /// Adds a voting node and returns its number. Throws std::runtime_error if the cluster refuses. \pre `drive_` is set

@@ -39,7 +39,7 @@ Value decode_or_throw(std::string_view bytes, std::string_view what, bool allows
   auto value = decode_compatible<Value>(bytes, {allows_missing_fields, &cause});
   if (!value)
     throw std::runtime_error{std::string{what} + " does not have the expected type" +
-                             (cause.empty() ? "" : ": " + cause)};
+                             (cause.empty() || !allows_missing_fields ? "" : ": " + cause)};
   return std::move(*value);
 }
 

@@ -34,6 +34,18 @@ struct test_options {
   std::map<std::string, std::string> protocol_options = {};
   std::map<std::string, std::string> balancer_options = {};
   std::map<std::string, std::string> sync_options = {};
+  /// Replicas that differ repair themselves, as those of real nodes do, and `handler_faults` names the cause. By default the
+  /// test fails instead.
+  bool repairs_replicas = false;
+};
+
+/// A call that the cluster has suspended after a crash, or whose results have differed between replicas.
+struct handler_fault {
+  bool has_crashed = false;
+  std::string actor;
+  std::string message;
+  std::string key;
+  friend bool operator==(const handler_fault&, const handler_fault&) = default;
 };
 
 /// Faults of the messages between nodes.
@@ -158,7 +170,8 @@ public:
     restart_with(node, make_program(std::move(parts)...));
   }
 
-  /// Stops a node as SIGTERM does: it finishes the calls of pools and hands its singletons over. `restart` starts it again.
+  /// Stops a node as SIGTERM does: it finishes the calls of pools and hands its singletons over, and stores all that it has
+  /// executed. `restart` starts it again.
   void stop(int node);
 
   /// Runs the cluster until an instance of this singleton runs, and returns its node. Throws std::runtime_error after 30 s.
@@ -180,6 +193,19 @@ public:
   /// if a workflow replays one of its unfinished runs differently. A changed message only prints a warning.
   void upgrade(
       const std::vector<replicated_actor>& actors, const std::function<void()>& after_step = [] {});
+  /// Rolls out a release that may change results without a new version. It stops one node after the other, starts it with these
+  /// actors and waits until it has caught up. `after_step` is called after each; send requests there. Throws std::runtime_error
+  /// if a node does not catch up.
+  void roll_out(
+      const std::vector<replicated_actor>& actors, const std::function<void()>& after_step = [] {});
+
+  /// Call it in a command's handler in place of a real crash. The node ends, and is started again as by a supervisor.
+  [[noreturn]] static void crash_in_handler();
+  /// The suspensions and disputes that the running nodes know of.
+  [[nodiscard]] std::vector<handler_fault> handler_faults();
+  /// Ends them, as `quorate program resume` does. Throws std::runtime_error if a group has no majority.
+  void resume_handlers();
+
   /// Adds a node with the actors that were given last, runs the cluster until it votes, and returns its number. Shards move
   /// to it as the cluster runs on. Handles connect only to the first nodes. Throws std::runtime_error without a majority.
   using cluster::add_node;
@@ -191,6 +217,7 @@ private:
   test_cluster(std::in_place_t, const cluster_program& program, const test_options& options);
 
   void restart_with(int node, cluster_program program);
+  void restart_crashed_nodes();
   void compare_replicas(bool may_throw);
   void check_replays(const replicated_actor& workflow);
   void run_as_sender(std::function<void(caf::event_based_actor*)> task);

@@ -69,6 +69,9 @@ constexpr const char* help_footer = R"(Config file keys (* required):
       lease             how long a singleton is gone after its node fails; default 5s
   cluster.replace_after               minimum downtime before a standby replaces a member; default never
   cluster.replace_empty               true: accept a member's new, empty disk automatically
+  cluster.program-id                  replaces the build ID, for builds that compute the same results
+  cluster.program-settings            extends the ID, for settings that change results
+  cluster.confirm-results             true: a majority confirms every result of a handler
   cluster.timeouts.replace-empty      silence of the old disk before that; default 30s
   cluster.timeouts.request            timeout for requests that do not set one; default 5s
   cluster.timeouts.heartbeat          heartbeat interval; default 100ms
@@ -76,6 +79,7 @@ constexpr const char* help_footer = R"(Config file keys (* required):
   cluster.timeouts.rules              maximum age of the access rules for keyspace requests; default 10s
   cluster.timeouts.split-after        how long an "auto" keyspace needs more shards first; default 10min
   cluster.timeouts.split-interval     minimum time between its splits; default 1h
+  cluster.timeouts.handler            a handler that runs longer counts as crashed; default never
   cluster.etcd.progress               interval of progress notifications to etcd watchers; default 5s
   cluster.limits.link-bytes           maximum bytes in flight to one peer; default 16777216
   cluster.limits.requests-in-flight   maximum concurrent client requests; default 4096

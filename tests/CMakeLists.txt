@@ -66,6 +66,10 @@ target_compile_definitions(workflows_test PRIVATE QUORATE_CHECKED_REPLICAS)
 quorate_test(pools quorate::testing_core)
 quorate_fast_allocation(pools_test)
 
+# Changed releases and faulty handlers: the model of the agreement on results, and whole clusters.
+quorate_test(programs quorate::testing_core)
+quorate_fast_allocation(programs_test)
+
 # The samples that talk to real nodes.
 quorate_test(samples quorate::testing quorate::runtime)
 add_dependencies(samples_test node_programs map_reduce stream blob_node blob scheduler)

@@ -59,6 +59,8 @@ void query_node(common settings, node_report& report) {
     read_metrics(metrics, report);
     if (metrics.find("quorate_actor_commands_total") != std::string::npos)
       report.actors = parse_object(get("/actors/status").body);
+    if (metrics.find("quorate_handler_suspensions") != std::string::npos)
+      report.programs = parse_object(get("/programs").body);
     if (view.contains("shards")) {
       const auto listing = local_keyspaces(node);
       report.keyspaces = parse_keyspaces(listing);

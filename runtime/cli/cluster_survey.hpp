@@ -28,7 +28,8 @@ struct node_report {
   nlohmann::json actors = {};            ///< GET /actors/status; null if the node has no actors
   /// The calls that wait at this node, by pool. Its keys are the pools that the node's metrics name.
   std::map<std::string, std::uint64_t> pool_calls_waiting = {};
-  bool loading = false;  ///< the node runs, and is opening its data; it may have no `view` yet
+  bool loading = false;          ///< the node runs, and is opening its data; it may have no `view` yet
+  nlohmann::json programs = {};  ///< GET /programs; null if the node has no group with user code
 
   [[nodiscard]] bool responded() const { return view.is_object(); }
   /// The node's name, or its address if that is unknown.

@@ -119,6 +119,7 @@ void add_actor_commands(command& root);
 void add_effect_commands(command& actor);
 void add_workflow_commands(command& root);
 void add_pool_commands(command& root);
+void add_program_commands(command& root);
 void add_lease_commands(command& root);
 void add_keyspace_commands(command& root);
 void add_cluster_commands(command& root);

@@ -5,6 +5,7 @@
 #include "runtime/cli/dev_cluster.hpp"
 #include "runtime/cli/diagnosis.hpp"
 #include "runtime/cli/output.hpp"
+#include "runtime/cli/program_diagnosis.hpp"
 #include "runtime/cli/verbs.hpp"
 #include "runtime/shards/shard_limits.hpp"
 
@@ -233,19 +234,18 @@ private:
     auto findings = diagnose(reports, {.lag_batches = UINT64_MAX});
     std::ranges::move(diagnose_actors(reports, std::chrono::milliseconds::max()),
                       std::back_inserter(findings));
+    std::ranges::move(diagnose_programs(reports, std::chrono::seconds::max()), std::back_inserter(findings));
     for (const auto& found : findings) {
       // A missing keyspace is a warning, and is created after the restarts.
-      const auto is_relevant = found.check == "diverged" || found.check == "execution" ||
-                               (found.check == "actor_keyspace" && !found.is_warning);
+      const auto is_relevant =
+          found.check == "diverged" || found.check == "execution" || found.check == program_checks::dispute ||
+          found.check == program_checks::suspension || (found.check == "actor_keyspace" && !found.is_warning);
       const auto is_stale = has_old_build(found.node) && reported_earlier_.contains(found.check);
       if (!is_relevant || is_stale || !reported_.insert(found.check).second)
         continue;
       if (found.check == "diverged")
-        print_note(
-            "the replicas differ: " + found.message +
-            ". A build that changes what a command does must raise the class's version, and handlers must be "
-            "deterministic. Correct that. The data may stay different, so " +
-            reset_advice());
+        print_note("the replicas differ: " + found.message +
+                   ". Handlers must be deterministic. If the data stays different, " + reset_advice());
       else
         print_note(found.message + ". " + found.remedy);
     }

@@ -7,6 +7,7 @@
 #include "runtime/cli/journal_diagnosis.hpp"
 #include "runtime/cli/output.hpp"
 #include "runtime/cli/pool_diagnosis.hpp"
+#include "runtime/cli/program_diagnosis.hpp"
 #include "runtime/cli/verbs.hpp"
 #include "runtime/cli/workflow_runs.hpp"
 
@@ -221,6 +222,7 @@ int run_doctor(const invocation& args) {
   diagnose_journals(reports, findings);
   std::ranges::move(diagnose_actors(reports, milliseconds{args.number("--actor-delay-max")}),
                     std::back_inserter(findings));
+  std::ranges::move(diagnose_programs(reports, std::chrono::seconds{5}), std::back_inserter(findings));
   std::ranges::move(diagnose_pools(settings, reports), std::back_inserter(findings));
   std::ranges::move(diagnose_workflows(settings, reports), std::back_inserter(findings));
   for (const auto& change : pending_changes(reports))

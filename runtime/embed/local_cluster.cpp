@@ -149,6 +149,12 @@ void local_cluster::start(site& s) {
   }
   if (options_.balancing.make)
     h.node.balancing = options_.balancing;
+  h.node.program.id = s.program_id != 0 ? s.program_id : options_.program;
+  if (h.node.program.id != 0) {
+    if (!s.crash_memory)
+      s.crash_memory.reset(new crash_notes::word[crash_notes::word_count]);
+    h.node.program.crashes = std::make_shared<crash_notes>(s.crash_memory, h.node.program.id);
+  }
   h.node.timings = options_.timings;
   h.node.log = options_.log;
   h.node.state = s.state.get();
@@ -275,6 +281,11 @@ void local_cluster::restart(node_id node) {
   if (s.host)
     return;
   // Only now: an actor that was told to exit may still have saved what it had at hand.
+  if (std::exchange(s.has_stopped_cleanly, false)) {
+    s.keep = SIZE_MAX;
+    s.state->flush();
+    s.shards->flush();
+  }
   s.journal->crash(std::min(s.keep, s.journal->unsynced()));
   s.state->crash();
   s.shards->crash();
@@ -287,6 +298,17 @@ void local_cluster::set_program(node_id node, machine_factory make_machine) {
   at(node).program = make_machine;
   const std::unique_lock lock{mutex_};
   newest_program_ = std::move(make_machine);
+}
+
+void local_cluster::set_program(node_id node, machine_factory make_machine, std::uint64_t id) {
+  set_program(node, std::move(make_machine));
+  at(node).program_id = id;
+  const std::unique_lock lock{mutex_};
+  newest_program_id_ = id;
+}
+
+void local_cluster::mark_stopped_cleanly(node_id node) {
+  at(node).has_stopped_cleanly = true;
 }
 
 void local_cluster::set_pools(node_id node, shared_pools pools) {

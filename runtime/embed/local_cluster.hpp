@@ -64,6 +64,7 @@ struct local_options {
   /// The pools that the nodes run, in the cluster's actor system. If not null, it implies `keyspaces`.
   std::shared_ptr<const std::vector<pool_definition>> pools = {};
   std::string pool_keyspace = {};  ///< the handle_options::keyspace of their instances
+  std::uint64_t program = 0;       ///< see program_settings::id
 };
 
 namespace detail {
@@ -115,7 +116,11 @@ public:
   /// The node runs this machine from its next start on, and so do nodes that are added later. It stands for another release
   /// of the program. \pre it has the name of the spec's machine
   void set_program(node_id node, machine_factory make_machine);
-  /// The same for its pools. \pre `pools_of_spec` accepts them
+  /// The same with the program's ID; see local_options::program.
+  void set_program(node_id node, machine_factory make_machine, std::uint64_t id);
+  /// The node's last crash was a clean stop: it loses nothing, and replays nothing. \pre it is down
+  void mark_stopped_cleanly(node_id node);
+  /// Like `set_program`, for its pools. \pre `pools_of_spec` accepts them
   void set_pools(node_id node, std::shared_ptr<const std::vector<pool_definition>> pools);
   /// Null while the node is down.
   [[nodiscard]] std::shared_ptr<node_host> host_of(node_id node) const;
@@ -184,6 +189,7 @@ private:
   std::uint64_t disks_ = 0;                                           ///< guarded by `mutex_`
   machine_factory newest_program_;                                    ///< guarded by `mutex_`
   std::shared_ptr<const std::vector<pool_definition>> newest_pools_;  ///< likewise
+  std::uint64_t newest_program_id_ = 0;                               ///< likewise
 };
 
 }  // namespace quorate

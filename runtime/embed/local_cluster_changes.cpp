@@ -69,6 +69,7 @@ void local_cluster::enter(const node_spec& node, cluster_wish::kind as, answer d
     const std::unique_lock lock{mutex_};
     s->disk = disk_id{options_.seed * 1'000 + 500 + ++disks_};
     s->program = newest_program_;
+    s->program_id = newest_program_id_;
     s->pools = newest_pools_;
   }
   s->state->flush_at_once(true);

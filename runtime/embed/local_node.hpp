@@ -17,6 +17,9 @@ struct local_cluster::site : std::enable_shared_from_this<local_cluster::site> {
   node_spec spec;           ///< only its name, ID and settings for shards; it has no addresses
   machine_factory program;  ///< empty: `local_options::make_machine`
   std::shared_ptr<const std::vector<pool_definition>> pools;  ///< null: `local_options::pools`
+  std::uint64_t program_id = 0;                               ///< 0: `local_options::program`
+  std::shared_ptr<crash_notes::word[]> crash_memory = {};
+  bool has_stopped_cleanly = false;
   disk_id disk;
   boot_id boot;
   std::shared_ptr<memory_journal> journal = std::make_shared<memory_journal>();

@@ -39,6 +39,12 @@ public:
     for (const auto& [group, one] : stores_)
       one->crash();
   }
+  /// \pre the node is down
+  void flush() {
+    const std::lock_guard lock{mutex_};
+    for (const auto& [group, one] : stores_)
+      one->flush();
+  }
 
 private:
   /// Lets `clone` take a view on its own thread while the parent's replica writes.

@@ -14,6 +14,7 @@ namespace quorate {
 
 class cut_backend;
 class shard_backups;
+struct program_request;
 
 /// A change of a node's log level.
 struct log_request {
@@ -52,6 +53,8 @@ public:
   [[nodiscard]] virtual status set_log(const log_request& request) = 0;
   /// Returns the log levels as a JSON object.
   [[nodiscard]] virtual std::string log_levels() const = 0;
+  /// Passes the request to this node's replicas, and returns at once.
+  virtual void repair_programs(const program_request& /*request*/) {}
 };
 
 }  // namespace quorate

@@ -38,6 +38,10 @@ public:
   [[nodiscard]] virtual std::string sampled_metrics() const { return {}; }
   /// Returns the JSON object of GET /actors/status.
   [[nodiscard]] virtual std::string actor_status() const { return R"({"actors":[],"groups":[]})"; }
+  /// Returns the JSON object of GET /programs.
+  [[nodiscard]] virtual std::string programs(bool /*with_keys*/) const {
+    return R"({"groups":[],"queries":[]})";
+  }
   /// Returns this node's spans of a trace as a JSON object; nothing if it has none.
   [[nodiscard]] virtual std::optional<std::string> trace(const std::string& id) const = 0;
   /// Returns the console's state as a JSON object, with the events after sequence number `since`.

@@ -2,6 +2,7 @@
 #include "runtime/log/crash_report.hpp"
 
 #include "actors/execution_scope.hpp"
+#include "actors/handler_guard.hpp"
 #include "actors/terminate_scope.hpp"
 
 #include <sys/mman.h>
@@ -71,6 +72,7 @@ void write_crash_line(int signal) noexcept {
 
 void report_crash(int signal, siginfo_t* info, void* context) {
   const auto error = errno;
+  handler_guard::mark_crash();
   write_crash_line(signal);
   errno = error;
   const auto& before = actions_before_report[static_cast<std::size_t>(signal)];

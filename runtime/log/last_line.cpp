@@ -3,6 +3,7 @@
 
 #include "actors/ensure.hpp"
 #include "actors/execution_scope.hpp"
+#include "actors/handler_guard.hpp"
 #include "actors/sanitized.hpp"
 #include "runtime/log/crash_report.hpp"
 #include "runtime/log/library_output.hpp"
@@ -119,6 +120,7 @@ void claim_the_end() noexcept {
 }
 
 [[noreturn]] void end_after_crash(std::string_view why, std::string_view detail = {}) noexcept {
+  handler_guard::mark_crash();
   claim_the_end();
   say(why, detail, line_form::of_log, true);
   ::_exit(could_not_go_on);
@@ -186,6 +188,9 @@ void exited() {
 
 /// Says so, and lets the signal end the process, so that there is a core file where the system keeps these.
 void crashed(int signal, siginfo_t* info, void*) {
+  // SIGQUIT comes from outside, and reaches any thread.
+  if (signal != SIGQUIT)
+    handler_guard::mark_crash();
   // Says it once, whatever crashes while it does.
   pid_t nobody = 0;
   if (ending.compare_exchange_strong(nobody, ::gettid()))

@@ -18,6 +18,8 @@
 
 namespace quorate {
 
+struct program_status;
+
 /// replica -> node: for its status page and its health.
 struct replica_stats {
   static constexpr std::string_view name = "replica_stats";
@@ -50,7 +52,8 @@ struct replica_stats {
     std::string node;  ///< that the change is about, if any
     std::string step;
   };
-  std::vector<change_step> change_steps = {};  ///< `changes` for programs, in the same order
+  std::vector<change_step> change_steps = {};           ///< `changes` for programs, in the same order
+  std::shared_ptr<const program_status> programs = {};  ///< null until a member has announced its program
 };
 QUORATE_LOCAL_MESSAGE(replica_stats, node)
 

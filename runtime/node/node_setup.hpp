@@ -15,6 +15,7 @@
 #include "runtime/node/shard_runner.hpp"
 #include "runtime/placement/planner_setup.hpp"
 #include "runtime/replica/group_threads.hpp"
+#include "runtime/replica/program_settings.hpp"
 #include "runtime/replica/reader_offload.hpp"
 #include "runtime/replica/sessions.hpp"
 #include "runtime/shards/replica_messages.hpp"
@@ -97,6 +98,7 @@ struct node_setup {
   std::function<sync::intake(group_id)> intake = [](group_id) { return sync::intake{}; };
   /// If null, or without `shard_host`, the node has no pool roles.
   std::shared_ptr<const pool_setup> pools = {};
+  program_settings program = {};
 };
 
 [[nodiscard]] inline planner_setup planner_setup_of(const node_setup& node) {

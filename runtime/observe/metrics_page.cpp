@@ -379,6 +379,26 @@ void put_actor_backlog(page_writer& out, const actor_figures& figures) {
       out.put(name, value, labels);
 }
 
+void put_programs(page_writer& out, const program_figures& figures) {
+  if (figures.groups.empty())
+    return;
+  std::map<std::string_view, double> gauges{
+      {"handler_suspensions", static_cast<double>(figures.queries.size())}};
+  const auto raise = [](double& gauge, std::chrono::seconds time) {
+    gauge = std::max(gauge, static_cast<double>(time.count()));
+  };
+  for (const auto& group : figures.groups) {
+    const auto& status = *group.status;
+    gauges["program_groups_differing"] += programs_differ(*status.state) ? 1 : 0;
+    gauges["handler_suspensions"] += status.state->suspensions_size();
+    gauges["handler_disputes"] += status.state->disputes_size() + (status.is_undecided ? 1 : 0);
+    raise(gauges["handler_running_seconds"], status.slow_for);
+    raise(gauges["handler_result_wait_seconds"], status.waited);
+  }
+  for (const auto& [name, value] : gauges)
+    out.put(name, value);
+}
+
 /// What can happen stands there from the start: Prometheus sees only what grows.
 measures_board::sums with_zeros(const metric_facts& f) {
   auto out = f.measures;
@@ -453,6 +473,7 @@ std::string metrics_page(const metric_facts& facts) {
   put_keyspaces(out, facts);
   put_actor_load(out, facts.actors.actors);
   put_actor_backlog(out, facts.actors);
+  put_programs(out, facts.programs);
   put_pools(out, facts.pools);
   put_measures(out, facts);
   put_process(out, facts);

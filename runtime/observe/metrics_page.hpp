@@ -10,6 +10,7 @@
 #include "runtime/observe/cluster_page.hpp"
 #include "runtime/observe/measures.hpp"
 #include "runtime/observe/process_figures.hpp"
+#include "runtime/observe/program_figures.hpp"
 
 #include <map>
 #include <optional>
@@ -43,6 +44,7 @@ struct metric_facts {
   actor_figures actors = {};
   time_counts state_writes = {};  ///< of group 0, one for each batch
   pool_figures pools = {};
+  program_figures programs = {};
 };
 
 /// In Prometheus' text format 0.0.4.

@@ -2,7 +2,7 @@
 #include "runtime/recovery/scratch_state.hpp"
 
 #include "actors/storage_failure.hpp"
-#include "runtime/recovery/overlay_store.hpp"
+#include "runtime/state/overlay_store.hpp"
 #include "runtime/storage/rocks_store.hpp"
 
 namespace quorate {

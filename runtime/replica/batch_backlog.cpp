@@ -102,6 +102,19 @@ const placed_batch* batch_backlog::front(effects& o) {
   return nullptr;
 }
 
+std::vector<placed_batch> batch_backlog::leading(std::size_t batches_max, std::size_t commands_max) const {
+  std::vector<placed_batch> batches;
+  std::size_t commands = 0;
+  for (const auto& one : entries_) {
+    if (batches.size() == batches_max || commands >= commands_max ||
+        one.batch.value.body.size() != one.bytes || one.batch.epoch != entries_.front().batch.epoch)
+      break;
+    batches.push_back(one.batch);
+    commands += one.commands;
+  }
+  return batches;
+}
+
 bool batch_backlog::take_rows(journal_rows& rows) {
   if (rows.id != backlog_read)
     return false;

@@ -44,6 +44,8 @@ public:
 
   /// The first batch. Null if there is none, or if its bytes must be read from the journal, which this then requests.
   [[nodiscard]] const placed_batch* front(effects& o);
+  /// The first batches, as far as they are in memory and of one epoch. It stops once they have this many commands.
+  [[nodiscard]] std::vector<placed_batch> leading(std::size_t batches_max, std::size_t commands_max) const;
   /// Takes the result of that read, and returns false for other reads.
   [[nodiscard]] bool take_rows(journal_rows& rows);
   /// The state has reached `next`.

@@ -29,8 +29,9 @@ public:
   explicit replay_mismatch(const std::string& batch)
       : std::runtime_error{
             "this program replays the log differently than it was first executed, at " + batch +
-            ". No data has been changed. Start the program that ran here before: it recovers everything. A "
-            "release must decode old commands and keep their behaviour. If that program is stopped here too, "
+            ". No data has been changed. Start the program that ran here before: it recovers everything. "
+            "Stop "
+            "it cleanly before you start another. If that program is stopped here too, "
             "a handler is not deterministic: see --accept-replay, or embedded_node::accept_replay"} {}
 };
 

@@ -44,12 +44,14 @@ executor& batch_execution::idle() const {
   return *executor_;
 }
 
-bool batch_execution::is_quick(const batch& value, std::size_t earlier) const {
+bool batch_execution::is_quick(const batch& value, std::size_t earlier, std::size_t followed_bytes) const {
   const auto commands_max = threads_->has_spare_cores() ? quick_commands_max : crowded_commands_max;
   const auto count = count_commands(value.body.view());
-  if (value.body.size() > quick_bytes_max || count > commands_max ||
+  if (value.body.size() + followed_bytes > quick_bytes_max || count > commands_max ||
       (earlier + 1) * std::max(count, quick_commands_max) > quick_batches_max * quick_commands_max)
     return false;
+  if (followed_bytes > 0)
+    return disk_ == nullptr || !disk_->may_stall();
   const auto commands = decode_commands(value.body.view());
   return commands && (disk_ == nullptr || !disk_->may_stall()) &&
          std::ranges::all_of(*commands, [&](const command_view& c) {
@@ -59,18 +61,36 @@ bool batch_execution::is_quick(const batch& value, std::size_t earlier) const {
 }
 
 std::optional<std::vector<outcome>> batch_execution::try_here(const placed_batch& entry, bool awaited,
-                                                              std::size_t earlier) {
+                                                              std::size_t earlier,
+                                                              std::size_t followed_bytes) {
   std::vector<outcome> results;
   const auto work = [&] { results = idle().apply(entry.value.body.view(), entry.epoch, entry.at, awaited); };
   if (!threads_)
     work();
-  else if (!is_quick(entry.value, earlier) || !threads_->try_here(std::ref(work)))
+  else if (!is_quick(entry.value, earlier, followed_bytes) || !threads_->try_here(std::ref(work)))
     return std::nullopt;
   return results;
 }
 
 void batch_execution::start(const placed_batch& entry, bool awaited,
                             std::shared_ptr<const wire::Epoch> record, time_point now) {
+  hand_over([runner = executor_, entry,
+             awaited] { return runner->apply(entry.value.body.view(), entry.epoch, entry.at, awaited); },
+            std::move(record), now);
+}
+
+void batch_execution::start_trial(std::function<void()> trial, std::shared_ptr<const wire::Epoch> record,
+                                  time_point now) {
+  const auto task = [trial = std::move(trial)] {
+    trial();
+    return std::vector<outcome>{};
+  };
+  hand_over(task, std::move(record), now);
+  running_->is_trial = true;
+}
+
+void batch_execution::hand_over(std::function<std::vector<outcome>()> task,
+                                std::shared_ptr<const wire::Epoch> record, time_point now) {
   const auto index = idle().point().next;
   const auto work = std::make_shared<job>();
   running_ = running_batch{work,   point(),           rules(), shards(),      sessions(),
@@ -78,9 +98,9 @@ void batch_execution::start(const placed_batch& entry, bool awaited,
   if (disk_ != nullptr)
     disk_->pin_view(running_->view);
   // The executor refers to the machine.
-  threads_->run_elsewhere(index, [work, machine = machine_, runner = executor_, entry, awaited] {
+  threads_->run_elsewhere(index, [work, machine = machine_, task = std::move(task)] {
     try {
-      work->results = runner->apply(entry.value.body.view(), entry.epoch, entry.at, awaited);
+      work->results = task();
     } catch (...) {
       work->thrown = std::current_exception();
     }
@@ -96,7 +116,8 @@ bool batch_execution::ended(log_index index, time_point now) {
     std::rethrow_exception(running_->work->thrown);
   const auto took = running_for(now);
   running_->hidden_until =
-      now + (took >= hidden_batch_time_min ? std::min(took, hidden_for_max) : duration{});
+      now +
+      (took >= hidden_batch_time_min && !running_->is_trial ? std::min(took, hidden_for_max) : duration{});
   return true;
 }
 
@@ -109,7 +130,7 @@ std::optional<duration> batch_execution::hidden_for(time_point now) const {
 
 std::vector<outcome> batch_execution::finish() {
   ENSURE(running_ && running_->hidden_until, "a batch is shown before it has ended");
-  ENSURE(executor_->point().next == point().next.next(),
+  ENSURE(executor_->point().next == (running_->is_trial ? point().next : point().next.next()),
          "the executor has not advanced by exactly one batch");
   if (disk_ != nullptr)
     disk_->pin_view(nullptr);

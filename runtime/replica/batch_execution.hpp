@@ -38,11 +38,15 @@ public:
 
   /// Executes the batch on this thread if it is quick, or if there are no threads. `earlier` counts the batches that the
   /// caller has already executed in this step. `awaited`: see executor::apply.
-  [[nodiscard]] std::optional<std::vector<outcome>> try_here(const placed_batch& entry, bool awaited,
-                                                             std::size_t earlier);
+  /// `followed_bytes` is the size of the record that the executor is about to follow, or 0.
+  [[nodiscard]] std::optional<std::vector<outcome>>
+  try_here(const placed_batch& entry, bool awaited, std::size_t earlier, std::size_t followed_bytes = 0);
   /// Hands the batch to another thread. `record` is a copy of the epoch record.
   void start(const placed_batch& entry, bool awaited, std::shared_ptr<const wire::Epoch> record,
              time_point now);
+  /// The same for a trial of the next batches, which changes neither the executor nor the store.
+  void start_trial(std::function<void()> trial, std::shared_ptr<const wire::Epoch> record, time_point now);
+  [[nodiscard]] bool runs_trial() const { return running_ && running_->is_trial; }
   /// Takes a `batch_executed`. Returns false if it is stale or repeated, and rethrows what the batch has thrown.
   [[nodiscard]] bool ended(log_index index, time_point now);
   /// How much longer the results must stay hidden, for the readers at other members. Nothing unless the batch has ended.
@@ -74,9 +78,12 @@ private:
     read_probe probe;
     std::optional<time_point> hidden_until = {};  ///< set once the job has ended
     duration warned_at{};
+    bool is_trial = false;
   };
 
-  [[nodiscard]] bool is_quick(const batch& value, std::size_t earlier) const;
+  [[nodiscard]] bool is_quick(const batch& value, std::size_t earlier, std::size_t followed_bytes) const;
+  void hand_over(std::function<std::vector<outcome>()> task, std::shared_ptr<const wire::Epoch> record,
+                 time_point now);
 
   std::shared_ptr<state_machine> machine_;
   store* store_;

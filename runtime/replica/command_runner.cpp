@@ -4,6 +4,7 @@
 #include "actors/admission_hooks.hpp"
 #include "actors/ensure.hpp"
 #include "actors/execution_scope.hpp"
+#include "actors/handler_guard.hpp"
 #include "actors/limits.hpp"
 #include "actors/partial_access.hpp"
 #include "actors/probe_view.hpp"
@@ -53,8 +54,10 @@ std::optional<std::string> thrown_by(const state_machine& machine, caught which,
   try {
     f();
   } catch (const std::bad_alloc&) {
-    if (which != caught::everything)
+    if (which != caught::everything) {
+      handler_guard::mark_crash();
       throw command_out_of_memory{};
+    }
     text = "the query ran out of memory";
   } catch (const invariant_broken&) {
     throw;
@@ -99,9 +102,29 @@ std::optional<std::string> try_commands(state_machine& machine, log_index index,
   answers.clear();
   answers.reserve(commands.size());
   const auto which = state.level() >= any_exception_level ? caught::any_type : caught::standard;
+  auto* guard = handler_guard::current();
+  if (auto refusal = guard != nullptr ? guard->enter_machine(commands) : std::nullopt)
+    return refusal;
   auto wrong = thrown_by(machine, which, [&] { machine.apply(index, commands, state, answers); });
+  if (guard != nullptr)
+    guard->leave_machine();
   return wrong ? wrong : fault_of(answers, commands.size());
 }
+
+/// Whether the batch's record, if it needs one, has room for these writes and responses.
+bool fits_into_record(const batch_state& state, const std::vector<machine_answer>& answers) {
+  constexpr std::size_t entry_bytes = 12;
+  auto* guard = handler_guard::current();
+  if (guard == nullptr || !guard->limits_bytes())
+    return true;
+  auto bytes = state.changed_bytes(entry_bytes);
+  for (const auto& answer : answers)
+    bytes += answer.body.size() + answer.shown.size() + entry_bytes;
+  return guard->take_bytes(bytes);
+}
+
+constexpr std::string_view record_is_full =
+    "the command was not executed: while the members confirm each result, a batch may write 32 MiB";
 
 }  // namespace
 
@@ -110,7 +133,7 @@ commands_run run_commands(state_machine& machine, log_index index, std::span<con
   commands_run run;
   run.results.reserve(commands.size());
   std::vector<machine_answer> answers;
-  if (!try_commands(machine, index, commands, state, answers)) {
+  if (!try_commands(machine, index, commands, state, answers) && fits_into_record(state, answers)) {
     for (auto& a : answers)
       run.results.push_back({std::move(a)});
     return run;
@@ -122,6 +145,10 @@ commands_run run_commands(state_machine& machine, log_index index, std::span<con
     if (auto wrong = try_commands(machine, index, commands.subspan(i, 1), own, answers)) {
       run.results.push_back({{errc::invalid_command, std::move(*wrong)}, true});
       ++run.thrown;
+      continue;
+    }
+    if (!fits_into_record(own, answers)) {
+      run.results.push_back({{errc::overloaded, std::string{record_is_full}}});
       continue;
     }
     own.keep(state);

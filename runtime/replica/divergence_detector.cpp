@@ -72,7 +72,8 @@ divergence_detector::verdict divergence_detector::judge(const std::vector<member
     o.note(severity::error, name_of(node, members) + "'s state diverged from the majority at index " +
                                 std::to_string(at.value) + ": it must stop serving clients");
   return {by_chain.differs ? by_chain.differs : by_sum.differs,
-          by_chain.nobody_can_know ? by_chain.nobody_can_know : by_sum.nobody_can_know};
+          by_chain.nobody_can_know ? by_chain.nobody_can_know : by_sum.nobody_can_know,
+          by_chain.differs || by_chain.nobody_can_know};
 }
 
 void divergence_detector::track_dispute(std::optional<log_index> at, const std::vector<member>& members,

@@ -34,10 +34,13 @@ public:
   void report(log_index next, wire::Applied& msg) const;
   /// Records the hashes in a peer's progress report.
   void heard(node_id from, const wire::Applied& msg);
+  /// Records the chain that a peer has sent outside a report.
+  void heard_chain(node_id from, log_index at, std::uint64_t chain) { chains_.heard(from, at, chain); }
 
   struct verdict {
     std::optional<log_index> diverged;  ///< the local state differs from a majority's at this index
     std::optional<log_index> disputed;  ///< states differ at this index, and no majority agrees
+    bool chains_differ = false;         ///< one of these holds for the chain, and not only for the sum
   };
   /// Evaluates both kinds of hashes, and logs each diverged peer once. `members` supplies the names.
   [[nodiscard]] verdict judge(const std::vector<member>& members, effects& o);
@@ -48,6 +51,8 @@ public:
 
   /// The last index at which the local chain matched a majority's.
   [[nodiscard]] log_index agreed() const { return chains_.agreed(); }
+  /// The same with the hashes that `judge` has not seen yet. It leaves differences to that function.
+  [[nodiscard]] log_index agreed_now() const { return chains_.agreed_now(); }
   /// The members whose state has differed from the local one.
   [[nodiscard]] std::set<node_id> differing() const;
 

@@ -37,8 +37,7 @@ executed_log::executed_log(const replica_setup& setup)
 void executed_log::recover(const journal_view& saved, const replica_setup& setup, executor& state,
                            bool checked) {
   const auto next = [&] { return state.point().next; };
-  if (checked)
-    replay_.recover(saved, next());
+  replay_.recover(saved, next(), checked);
   // The first epoch of a restored shard follows the snapshot's state, as a forced one does.
   const auto restored = setup.shard && setup.shard->row->first().start() > 0;
   const auto forced =
@@ -85,15 +84,16 @@ void executed_log::start(const store& state, effects& o) {
     flushes_.wrote(log_.at(i).bytes);
 }
 
-void executed_log::append(const placed_batch& entry, const executor& state, effects& o) {
+void executed_log::append(const placed_batch& entry, const executor& state, effects& o,
+                          const payload& record) {
   const auto& [epoch, at, value] = entry;
   const auto index = log_.next();
   ENSURE(index.next() == state.point().next, "a batch is logged at another index than it was executed");
-  log_.append({epoch, at, value.body.size()});
-  flushes_.wrote(value.body.size());
+  log_.append({epoch, at, value.body.size() + record.size()});
+  flushes_.wrote(value.body.size() + record.size());
   server_.applied(index, entry);
   o.save_lazy(log_rows::key(index), log_rows::value(epoch, at), batch_ref{value.id, value.body});
-  replay_.applied(state, o);
+  replay_.applied(state, o, record);
 }
 
 void executed_log::state_replaced(log_index next, effects& o) {

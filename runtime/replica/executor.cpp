@@ -11,8 +11,10 @@
 #include "actors/program_features.hpp"
 #include "runtime/access/change_identity.hpp"
 #include "runtime/framework/effects/effect_rows.hpp"
+#include "runtime/framework/effects/service_rows.hpp"
 #include "runtime/framework/replicated/requested_message.hpp"
 #include "runtime/members/epoch_record.hpp"
+#include "runtime/replica/batch_guard.hpp"
 #include "runtime/replica/command_runner.hpp"
 #include "runtime/replica/record_hooks.hpp"
 #include "runtime/shards/cut_state.hpp"
@@ -65,6 +67,13 @@ payload joined_bodies(const commands_run& run) {
   return payload{std::move(all)};
 }
 
+/// Whether the row is a message to another group, an event, or the mark of another group's messages.
+bool is_effect_row(std::string_view key) {
+  static const std::array tables{key_in_store(effect_rows::outbox), key_in_store(effect_rows::event),
+                                 key_in_store(effect_rows::mark)};
+  return std::ranges::any_of(tables, [&](const std::string& table) { return key.starts_with(table); });
+}
+
 }  // namespace
 
 std::string encode(const applied_point& point) {
@@ -97,6 +106,13 @@ status executor::load() {
     return failure{errc::corrupt, "the epoch record in the store cannot be read"};
   if (!cut_.ParseFromString(store_.get(store_keys::cut).value_or("")))
     return failure{errc::corrupt, "the record of the last cut in the store cannot be read"};
+  programs_.reset();
+  if (const auto saved = store_.get(store_keys::programs)) {
+    auto programs = std::make_shared<wire::ProgramState>();
+    if (!programs->ParseFromString(*saved))
+      return failure{errc::corrupt, "the members' programs in the store cannot be read"};
+    programs_ = std::move(programs);
+  }
   ++record_version_;
   if (auto failed = begin_numbers())
     return failed;
@@ -134,6 +150,8 @@ status executor::force(const wire::Epoch& record) {
   writes.put(std::string{store_keys::epoch}, record.SerializeAsString());
   for (const auto of_clients : {store_keys::session, store_keys::outcome})
     writes.erase_range(std::string{of_clients}, store_keys::end_of(of_clients));
+  if (programs_)
+    writes.erase(std::string{store_keys::programs});
   const machine_view below{store_};
   batch_state state{&below};
   if (record.level() >= 4)
@@ -193,7 +211,103 @@ struct executor::open_batch {
   std::set<std::string_view> keys;   ///< of the fresh ones
   const machine_view below;
   batch_runner runner;
+
+  shared_programs programs;  ///< before the batch
+  std::optional<batch_record> followed;
+  std::size_t followed_splits = 0;
+  std::optional<record_writer> record;
+  std::optional<batch_guard> guard;
 };
+
+void executor::watch_handlers(std::shared_ptr<crash_notes> crashes) {
+  crashes_ = std::move(crashes);
+  keeps_records_ = true;
+}
+
+bool executor::calls_handlers(std::span<const command_view> commands) const {
+  if (!programs_ || record_.ended() || cut_.phase() == cuts::State::HELD)
+    return false;
+  const auto& extensions = machine_extensions::of(machine_);
+  return std::ranges::any_of(commands, [&](const command_view& c) {
+    return (c.kind == command_kind::machine || c.kind == command_kind::node) && !extensions.is_quick(c);
+  });
+}
+
+bool executor::calls_handlers(std::string_view body) const {
+  const auto commands = decode_commands(body);
+  return commands && calls_handlers(*commands);
+}
+
+std::uint64_t executor::input_of(std::string_view body) const {
+  static_assert(programs_level >= lane_hash_level);
+  return hash_in_lanes(point_.state_hash, body);
+}
+
+std::pair<payload, bool> executor::take_record() {
+  return std::exchange(last_record_, {});
+}
+
+std::unique_ptr<executor> executor::fork(changing_state& state) const {
+  auto other = std::make_unique<executor>(machine_, state, session_limits{}, record_);
+  other->sessions_ = sessions_.copy();
+  other->once_ = once_;
+  other->access_ = access_;
+  other->shards_ = shards_;
+  other->is_shard_ = is_shard_;
+  other->group_ = group_;
+  other->shard_name_ = shard_name_;
+  other->point_ = point_;
+  other->cut_ = cut_;
+  other->programs_ = programs_;
+  other->watch_handlers(crashes_);
+  other->is_fork_ = true;
+  return other;
+}
+
+void executor::begin_record(open_batch& batch) {
+  constexpr std::size_t reserved_bytes_max = std::size_t{256} << 10;
+  batch.programs = programs_;
+  had_effects_ = false;
+  receipts_.clear();
+  last_record_ = {std::exchange(followed_, {}), true};
+  if (!last_record_.first.empty()) {
+    batch.followed = batch_record::parse(last_record_.first.view());
+    if (!batch.followed)
+      fatal_storage_error("the record of batch " + std::to_string(batch.index.value) + " cannot be read");
+    return;
+  }
+  last_record_.second = false;
+  if (!programs_ || (!is_fork_ && !calls_handlers(batch.commands)))
+    return;
+  if (keeps_records_)
+    batch.record.emplace(is_fork_ ? SIZE_MAX : batch_record_bytes_max,
+                         std::min(last_record_bytes_ + last_record_bytes_ / 4, reserved_bytes_max));
+  batch.guard.emplace(batch_guard::setup{programs_, group_, batch.index, crashes_.get(),
+                                         batch.record ? &*batch.record : nullptr, is_fork_});
+}
+
+void executor::end_record(open_batch& batch) {
+  if (batch.followed && programs_)
+    programs_ = with_suspensions(programs_, batch.followed->crashes);
+  else if (batch.guard)
+    programs_ = with_suspensions(programs_, batch.guard->crashed());
+  batch.guard.reset();
+  if (programs_ != batch.programs)
+    batch.writes.put(std::string{store_keys::programs}, programs_->SerializeAsString());
+  if (!batch.record)
+    return;
+  last_record_.first = batch.record->finish();
+  last_record_bytes_ = last_record_.first.size();
+}
+
+void executor::take_split_step(open_batch& batch, const command_view& c, wire::Split& split) {
+  if (!batch.followed)
+    run_split_hooks(machine_, batch.runner, batch.fresh, record_, c.body, split);
+  else if (batch.followed_splits < batch.followed->splits.size())
+    static_cast<void>(split.ParseFromString(batch.followed->splits[batch.followed_splits++]));
+  if (batch.record)
+    batch.record->add_split(split.SerializeAsString());
+}
 
 outcome executor::change_cluster(open_batch& batch, const command_view& c) {
   const auto index = batch.index;
@@ -215,8 +329,10 @@ outcome executor::change_cluster(open_batch& batch, const command_view& c) {
       access_ = std::move(rules);
     }
     if (result.record->split().step() != record_.split().step())
-      run_split_hooks(machine_, batch.runner, batch.fresh, record_, c.body, *result.record->mutable_split());
+      take_split_step(batch, c, *result.record->mutable_split());
     record_ = std::move(*result.record);
+    if (programs_)
+      programs_ = in_epoch(programs_, record_);
     ++record_version_;
     writes.put(std::string{store_keys::epoch}, record_.SerializeAsString());
   }
@@ -304,6 +420,7 @@ std::vector<outcome> executor::apply(std::string_view body, epoch_id epoch, curs
   const execution_scope scope{execution_scope::kind::command, machine_.name(), {group_, index, shard_name_}};
 
   open_batch batch{*this, *commands};
+  begin_record(batch);
   auto& writes = batch.writes;
   // From the first batch on it is in every snapshot.
   if (index == log_index{0} && record_.members_size() > 0)
@@ -315,8 +432,9 @@ std::vector<outcome> executor::apply(std::string_view body, epoch_id epoch, curs
   for (std::size_t i = 0; i < commands->size(); ++i)
     take_command(batch, i);
   // A step of a split restricts the enabled features, so those that this batch enables must see its writes.
-  const auto has_split_step = batch.runner.has_hook_writes();
-  if (has_split_step)
+  const auto has_split_step =
+      batch.followed ? batch.followed->has_hook_writes : batch.runner.has_hook_writes();
+  if (has_split_step && !batch.followed)
     enable_common_features(machine_, record_, batch.runner.run(batch.fresh, record_.level()));
   if (!batch.fresh.empty() || has_split_step)
     run_machine(batch, awaited);
@@ -326,6 +444,7 @@ std::vector<outcome> executor::apply(std::string_view body, epoch_id epoch, curs
       batch.results[i].only_for = who.name;
   sessions_.save(index, writes);
   save_cut(batch);
+  end_record(batch);
   if (!has_split_step && (index == log_index{0} || record_version_ != record_version_before)) {
     batch_state state{&batch.below};
     enable_common_features(machine_, record_, state);
@@ -358,6 +477,8 @@ void executor::take_command(open_batch& batch, std::size_t position) {
     result = change_cluster(batch, c);
   else if (c.kind == command_kind::cut)
     result = take_cut_command(c, batch.index);
+  else if (c.kind == command_kind::program)
+    programs_ = after_program_command(programs_, c.body, record_);
   else if (c.kind == command_kind::node && record_.ended())
     result = refusal_after_end(c.id, record_);
   else if (c.kind == command_kind::node)
@@ -438,7 +559,8 @@ std::optional<outcome> executor::take_machine_command(open_batch& batch, std::si
   const auto& c = batch.commands[position];
   // Remembered like any other outcome: a repeat is told the same, whatever has changed since.
   const auto is_admin = access_->judged() && access_->is_admin(c.who);
-  if (auto why = is_admin ? std::nullopt : refuse(c))
+  const auto is_judged = access_->judged() && !is_admin;
+  if (auto why = is_judged ? deny(batch, position, false) : std::nullopt)
     return outcome{c.id, errc::forbidden, payload{std::move(*why)}};
   if (!c.idempotency.empty()) {
     if (const auto known = once_.find(store_, c.idempotency))
@@ -450,14 +572,9 @@ std::optional<outcome> executor::take_machine_command(open_batch& batch, std::si
   }
   if (record_.ended())
     return refusal_after_end(c.id, record_);
-  if (access_->judged() && !is_admin && record_.level() >= strict_access_level) {
-    const std::function<const store_view*()> state_so_far = [&] {
-      return &batch.runner.run(batch.fresh, record_.level());
-    };
-    if (auto why =
-            access_->refuse_in_state(c.who, needs_in_state(machine_, c, state_so_far, record_.level())))
+  if (is_judged && record_.level() >= strict_access_level)
+    if (auto why = deny(batch, position, true))
       return outcome{c.id, errc::forbidden, payload{std::move(*why)}};
-  }
   if (!c.idempotency.empty())
     batch.keys.insert(c.idempotency);
   batch.add_fresh(position);
@@ -472,10 +589,50 @@ std::optional<outcome> executor::take_machine_command(open_batch& batch, std::si
   return std::nullopt;
 }
 
+std::optional<std::string> executor::deny(open_batch& batch, std::size_t position, bool is_in_state) {
+  if (batch.followed)
+    return batch.followed->denial_of(position, is_in_state);
+  const auto& c = batch.commands[position];
+  const std::function<const store_view*()> state_so_far = [&] {
+    return &batch.runner.run(batch.fresh, record_.level());
+  };
+  auto why = is_in_state
+                 ? access_->refuse_in_state(c.who, needs_in_state(machine_, c, state_so_far, record_.level()))
+                 : refuse(c);
+  if (why && batch.record)
+    batch.record->add_denial(position, is_in_state, *why);
+  return why;
+}
+
+void executor::keep_machine_writes(open_batch& batch) {
+  const auto before = batch.writes.ops().size();
+  if (batch.followed)
+    batch.writes.append(std::move(batch.followed->writes));
+  else
+    batch.runner.run(batch.fresh, record_.level()).keep(batch.writes, store_keys::machine);
+  if (!batch.followed && !batch.guard)
+    return;
+  const auto own = std::span{batch.writes.ops()}.subspan(before);
+  had_effects_ = machine_extensions::of(machine_).runs_actors() &&
+                 std::ranges::any_of(own, [](const store_batch::op& op) {
+                   return op.what == store_batch::op::kind::put && is_effect_row(op.key);
+                 });
+  if (!batch.record)
+    return;
+  batch.record->add_writes(own);
+  if (batch.runner.has_hook_writes())
+    batch.record->add_hook_writes();
+}
+
 void executor::run_machine(open_batch& batch, bool awaited) {
   const auto& fresh = batch.fresh;
-  auto& state = batch.runner.run(fresh, std::max(record_.level(), 1U));
-  auto& run = batch.runner.results();
+  if (!batch.followed)
+    batch.runner.run(fresh, std::max(record_.level(), 1U));
+  auto& run = batch.followed ? batch.followed->run : batch.runner.results();
+  // A record has another number of results only if this replica's state is damaged. The hashes then show that.
+  run.results.resize(fresh.size(), {{errc::corrupt, {}}});
+  if (batch.record)
+    batch.record->add_results(run);
   thrown_ += run.thrown;
   std::size_t shown_bytes = 0;
   const auto bodies = awaited ? joined_bodies(run) : payload{};
@@ -488,9 +645,12 @@ void executor::run_machine(open_batch& batch, bool awaited) {
       result.body = bodies.slice(next_body.take(answer.body.size()));
     else if (awaited || thrown)
       result.body = payload{answer.body};
-    if (fresh[i].kind == command_kind::node && is_for_actors(machine_, fresh[i]))
+    if (fresh[i].kind == command_kind::node && is_for_actors(machine_, fresh[i])) {
       if (effect_wire::TurnReport report; report.ParseFromString(answer.shown))
         std::ranges::copy(report.failures(), std::back_inserter(handler_failures_));
+      if (programs_ && !answer.body.empty())
+        receipts_.push_back(batch.places[i]);
+    }
     const auto shown = answer.more || !answer.shown.empty();
     shown_bytes += answer.shown.size();
     if (awaited && shown && !answer.more && shown_bytes <= limits::shown_of_batch_max)
@@ -508,7 +668,7 @@ void executor::run_machine(open_batch& batch, bool awaited) {
                 batch.writes);
     sessions_.record(result.id, batch.index, {answer.code, std::move(answer.body), shown});
   }
-  state.keep(batch.writes, store_keys::machine);
+  keep_machine_writes(batch);
 }
 
 bool executor::is_final(const command_view& c, errc code, bool thrown) const {

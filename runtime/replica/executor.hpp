@@ -16,7 +16,13 @@
 
 namespace quorate {
 
+class crash_notes;
 class recent_rows;
+struct batch_record;
+
+namespace wire {
+class ProgramState;
+}
 
 /// Where a replica stands.
 struct applied_point {
@@ -66,6 +72,27 @@ public:
   /// Of the last batch.
   [[nodiscard]] const batch_digest& digest() const { return digest_; }
 
+  // --- See docs/internals/programs.md.
+  /// Null until a member has announced its program. Another object after every change, and after `load`.
+  [[nodiscard]] const std::shared_ptr<const wire::ProgramState>& programs() const { return programs_; }
+  /// From now on, the calls of user code are noted in `crashes`, which may be null, and their batches get records.
+  void watch_handlers(std::shared_ptr<crash_notes> crashes);
+  /// Whether the result of the next batch may depend on the program. False while `programs` is null.
+  [[nodiscard]] bool calls_handlers(std::string_view body) const;
+  /// The batch_digest::input of the next batch, if `programs` is not null.
+  [[nodiscard]] std::uint64_t input_of(std::string_view body) const;
+  /// The next `apply` or `replay` takes the state machine's results from this batch_record, and calls no user code.
+  void follow(payload record) { followed_ = std::move(record); }
+  /// Takes the record of the last batch, which may be empty, and says whether it was given to `follow`.
+  [[nodiscard]] std::pair<payload, bool> take_record();
+  /// A copy for trials on `state`, which has the same rows as this one's store. It records every batch, and refuses the calls
+  /// that have crashed this node.
+  [[nodiscard]] std::unique_ptr<executor> fork(changing_state& state) const;
+  /// Whether the last batch has sent or received a message of an actor in another group, or published an event.
+  [[nodiscard]] bool had_effects() const { return had_effects_; }
+  /// The positions of those outcomes of the last batch that tell another group which of its messages have been executed.
+  [[nodiscard]] const std::vector<std::size_t>& receipts() const { return receipts_; }
+
   /// This epoch begins here, whatever the log says, and all sessions are closed (forced_epoch).
   [[nodiscard]] status force(const wire::Epoch& record);
 
@@ -102,7 +129,14 @@ private:
   /// These two return nothing if the outcome is known only after the machine has run.
   [[nodiscard]] std::optional<outcome> take_access_command(open_batch& batch, std::size_t position);
   [[nodiscard]] std::optional<outcome> take_machine_command(open_batch& batch, std::size_t position);
+  /// Why the sender may not have the command executed, by `refuse` or by the needs that depend on the state.
+  [[nodiscard]] std::optional<std::string> deny(open_batch& batch, std::size_t position, bool is_in_state);
   void run_machine(open_batch& batch, bool awaited);
+  void keep_machine_writes(open_batch& batch);
+  [[nodiscard]] bool calls_handlers(std::span<const command_view> commands) const;
+  void begin_record(open_batch& batch);
+  void end_record(open_batch& batch);
+  void take_split_step(open_batch& batch, const command_view& c, wire::Split& split);
   /// Whether a retry under the same idempotency key gets this result, instead of being executed.
   [[nodiscard]] bool is_final(const command_view& c, errc code, bool thrown) const;
   void answer_duplicates(open_batch& batch);
@@ -140,6 +174,16 @@ private:
   std::vector<std::string> handler_failures_;
   cuts::State cut_;
   std::vector<cuts::Command> cut_commands_;
+
+  std::shared_ptr<const wire::ProgramState> programs_;
+  std::shared_ptr<crash_notes> crashes_;
+  bool keeps_records_ = false;
+  bool is_fork_ = false;
+  payload followed_;
+  std::pair<payload, bool> last_record_;
+  std::size_t last_record_bytes_ = 0;
+  bool had_effects_ = false;
+  std::vector<std::size_t> receipts_;
 };
 
 }  // namespace quorate

@@ -29,6 +29,8 @@ namespace quorate::replica_rows {
 inline constexpr std::string_view mark = "d";       ///< an index, saved to make the log below it durable
 inline constexpr std::string_view own_epoch = "e";  ///< + epoch: the replica's cursor in it, and its record
 inline constexpr std::string_view digest = "h";     ///< + index, big-endian: see replay_check
+inline constexpr std::string_view promised = "p";   ///< a ballot, see result_votes
+inline constexpr std::string_view vote = "v";       ///< + index and input, big-endian: see result_votes
 inline constexpr std::string_view retired = "x";    ///< the first epoch that is not retired
 inline constexpr std::string_view forced = "y";     ///< the record of an epoch that begins by force
 

@@ -108,8 +108,14 @@ std::optional<catch_up> quarantine::request_snapshot(log_index next, const peer_
 }
 
 void quarantine::begin_repair(token transfer, std::shared_ptr<other_state> state,
-                              std::unique_ptr<executor> replay) {
-  repair_ = repair{transfer, std::move(state), std::move(replay), {}};
+                              std::unique_ptr<executor> replay, replay_filter may_replay) {
+  repair_ = repair{transfer, std::move(state), std::move(replay), {}, std::move(may_replay)};
+}
+
+void quarantine::repair::apply(const placed_batch& entry) {
+  is_refused = is_refused || (may_replay && !may_replay(*replay, entry.value.body.view()));
+  if (!is_refused)
+    static_cast<void>(replay->apply(entry.value.body.view(), entry.epoch, entry.at));
 }
 
 std::optional<quarantine::repair_result> quarantine::advance_repair(log_index next, const replica_log& log,
@@ -123,16 +129,18 @@ std::optional<quarantine::repair_result> quarantine::advance_repair(log_index ne
   if (restore_from_)
     return end_repair(replay.point().next < *restore_from_ ? kind::abandoned : kind::restored, o);
   // All nodes have the same log, so the local copy can advance a peer's state.
-  while (replay.point().next < next) {
+  while (replay.point().next < next && !repair_->is_refused) {
     const auto entries = server.recent(replay.point().next, limits::chunk_bytes_max);
     if (entries.empty())
       break;
     for (const auto& e : entries)
-      static_cast<void>(replay.apply(e.value.body.view(), e.epoch, e.at));
+      repair_->apply(e);
   }
   const auto at = replay.point().next;
   if (at >= next)
     return end_repair(kind::replayed, o);
+  if (repair_->is_refused)
+    return end_repair(kind::abandoned, o);
   const auto answer = server.asked({self_, {}, at}, log, next);
   const auto* rows = std::get_if<log_server::read>(&answer);
   if (rows == nullptr)
@@ -144,10 +152,13 @@ std::optional<quarantine::repair_result> quarantine::advance_repair(log_index ne
 
 quarantine::repair_result quarantine::end_repair(repair_result::kind what, effects& o) {
   repair_result result{what, repair_->transfer, repair_->replay->point().next, repair_->replay->access()};
+  const auto is_refused = repair_->is_refused;
   repair_.reset();
   if (what == repair_result::kind::abandoned) {
     o.note(severity::info,
-           "the log needed for the repair snapshot was truncated: requesting a newer snapshot");
+           is_refused ? "the repair snapshot is followed by commands that this node may not execute: "
+                        "requesting a newer one"
+                      : "the log needed for the repair snapshot was truncated: requesting a newer snapshot");
   } else if (what == repair_result::kind::restored) {
     repairs_ = repairs_max;  // no further request before the restart
     o.note(severity::warning,
@@ -166,7 +177,7 @@ bool quarantine::replay_read(const log_part& part, log_index next) {
   repair_->reading.reset();
   for (const auto& e : part.entries)
     if (repair_->replay->point().next < next)
-      static_cast<void>(repair_->replay->apply(e.value.body.view(), e.epoch, e.at));
+      repair_->apply(e);
   // If the rows have not been written yet, the next tick reads again.
   return !part.entries.empty();
 }

@@ -47,6 +47,8 @@ public:
   void enter(log_index diverged, log_index agreed, effects& o);
   /// Whether a repaired state may still end the quarantine.
   [[nodiscard]] bool may_leave() const { return active() && (repairs_ < repairs_max || was_sound_); }
+  /// The earlier repairs no longer count towards the limit, unless one is needed now.
+  void forget_repairs() { repairs_ = active() ? repairs_ : 0; }
   /// A repaired state has been installed at `next`. Ends the quarantine and returns true, unless the replay has
   /// diverged as well. \pre may_leave()
   [[nodiscard]] bool leave(log_index next, std::optional<log_index> diverged_again, effects& o);
@@ -67,7 +69,10 @@ public:
   [[nodiscard]] std::optional<catch_up> request_snapshot(log_index next, const peer_progress& peers,
                                                          time_point now);
   /// Starts a repair from a complete snapshot. `replay` is loaded, and writes to `state`. \pre active()
-  void begin_repair(token transfer, std::shared_ptr<other_state> state, std::unique_ptr<executor> replay);
+  /// If `may_replay` refuses a batch, the repair needs a newer snapshot.
+  using replay_filter = std::function<bool(const executor& state, std::string_view batch)>;
+  void begin_repair(token transfer, std::shared_ptr<other_state> state, std::unique_ptr<executor> replay,
+                    replay_filter may_replay = {});
   void cancel_repair() { repair_.reset(); }
   [[nodiscard]] bool repairing() const { return repair_.has_value(); }
 
@@ -102,6 +107,10 @@ private:
     std::shared_ptr<other_state> state;
     std::unique_ptr<executor> replay;
     std::optional<log_index> reading;  ///< the first index of the outstanding journal read
+    replay_filter may_replay = {};
+    bool is_refused = false;
+
+    void apply(const placed_batch& entry);
   };
 
   [[nodiscard]] repair_result end_repair(repair_result::kind what, effects& o);

@@ -8,6 +8,7 @@
 #include "actors/machine_extensions.hpp"
 #include "runtime/framework/effects/service_rows.hpp"
 #include "runtime/messages/query_notice.hpp"
+#include "runtime/replica/batch_guard.hpp"
 #include "runtime/replica/command_runner.hpp"
 #include "runtime/replica/cut_query.hpp"
 #include "runtime/replica/reader_meter.hpp"
@@ -116,6 +117,7 @@ struct reader::long_query {
   std::optional<cuts::page_query> cut_page;
   execution_scope::position at;
   bool runs_user_code = false;
+  std::shared_ptr<crash_notes> crashes;  ///< set only for user code
   std::uint64_t state_number = 0;
   time_point notice_at{};  ///< only the reader uses it
 
@@ -131,6 +133,11 @@ struct reader::long_query {
     if (runs_user_code)
       scope.emplace(execution_scope::kind::query, machine.name(), at);
     try {
+      std::optional<query_guard> guard;
+      if (auto refusal = crashes ? guard.emplace(*crashes, asked.request.view()).refusal() : std::nullopt) {
+        result = {asked.id, errc::invalid_command, payload{std::move(*refusal)}};
+        return;
+      }
       const machine_view rows{*view};
       result = cut_page
                    ? read_cut_page(*cut_page, asked.id, *view, memory)
@@ -249,6 +256,7 @@ void reader::offload(node_id from, const query& q, const read_job& job, std::opt
   added->cut_page = cuts::page_query::of(q, is_shard_);
   added->at = {o.sender().group, job.at};
   added->runs_user_code = user_type.has_value();
+  added->crashes = user_type ? crashes_ : nullptr;
   added->state_number = state_number_;
   added->notice_at = o.now() + query_notice::first_after;
   added->view = job.view;

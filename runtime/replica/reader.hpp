@@ -19,6 +19,8 @@
 
 namespace quorate {
 
+class crash_notes;
+
 /// Answers queries from the views that the replica hands it, so that a slow disk read holds up no write.
 /// No query holds up other reads: one that runs user code is offloaded at once, and a built-in one when it turns out
 /// to be long. The caller of an offloaded query gets notices (query_notice.hpp) until it has finished.
@@ -34,9 +36,9 @@ public:
   explicit reader(std::shared_ptr<const state_machine> machine,
                   std::shared_ptr<answer_budget> memory = std::make_shared<answer_budget>(),
                   bool users = false, bool shard = false, reader_offload offload = {},
-                  read_threads threads = {})
+                  read_threads threads = {}, std::shared_ptr<crash_notes> crashes = {})
       : machine_(std::move(machine)), memory_(std::move(memory)), rules_(users), is_shard_(shard),
-        offload_(std::move(offload)), threads_(std::move(threads)) {}
+        offload_(std::move(offload)), threads_(std::move(threads)), crashes_(std::move(crashes)) {}
 
   /// A job without a view says that the long query in its list has finished, or, with an empty list, that the
   /// state was replaced by a different one.
@@ -64,7 +66,8 @@ private:
   bool is_shard_;
   reader_offload offload_;
   read_threads threads_;
-  std::vector<std::any> lane_caches_;  ///< like `cache_`, for the other threads of `threads_`
+  std::shared_ptr<crash_notes> crashes_;  ///< may be null
+  std::vector<std::any> lane_caches_;     ///< like `cache_`, for the other threads of `threads_`
   std::map<token, std::shared_ptr<long_query>> long_queries_;
   time_point notices_at_ = time_point::max();  ///< of the timer
   /// The state machine's, see cached_view. A long query takes it along and brings it back, so that later

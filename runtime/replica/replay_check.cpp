@@ -24,23 +24,48 @@ std::string digest_key(log_index index) {
 replay_check::replay_check(const state_machine& machine)
     : has_user_code_(!machine_extensions::of(machine).is_built_in()) {}
 
-void replay_check::recover(const journal_view& saved, log_index first) {
+std::string replay_check::key_of(log_index index) {
+  return digest_key(index);
+}
+
+std::optional<replay_check::saved_result> replay_check::read(journal_row&& row) {
+  byte_reader key{std::string_view{row.key}.substr(replica_rows::digest.size())};
+  byte_reader value{row.value};
+  saved_result result{log_index{key.big<std::uint64_t>()},
+                      {value.little<std::uint64_t>(), value.little<std::uint64_t>()},
+                      row.batch ? std::move(row.batch->body) : payload{}};
+  return key.ok() && value.ok() ? std::optional{std::move(result)} : std::nullopt;
+}
+
+batch_ref replay_check::as_batch(const saved_result& result) {
+  // No node has the ID 0.
+  return {{node_id{}, boot_id{result.index.value}, result.digest.output | 1U}, result.record};
+}
+
+void replay_check::save(const saved_result& result, effects& o) {
+  std::string value;
+  put_little(value, result.digest.input, result.digest.output);
+  o.list().emplace_back(
+      save_effect{digest_key(result.index), std::move(value), as_batch(result), true, true});
+}
+
+void replay_check::recover(const journal_view& saved, log_index first, bool is_checked) {
+  is_checked_ = is_checked;
   saved.scan(digest_key(first), store_keys::end_of(replica_rows::digest), [&](journal_row&& row) {
-    byte_reader key{std::string_view{row.key}.substr(replica_rows::digest.size())};
-    byte_reader value{row.value};
-    const log_index index{key.big<std::uint64_t>()};
-    const batch_digest digest{value.little<std::uint64_t>(), value.little<std::uint64_t>()};
-    if (key.ok() && value.ok())
-      saved_.emplace_hint(saved_.end(), index, digest);
+    if (auto result = read(std::move(row)); result && (is_checked || !result->record.empty()))
+      saved_.emplace_hint(saved_.end(), result->index, std::move(*result));
     return true;
   });
 }
 
 void replay_check::replay(executor& state, const placed_batch& entry) {
   const auto index = state.point().next;
-  const auto found = saved_.find(index);
-  const auto first = found == saved_.end() ? std::nullopt : std::optional{found->second};
-  state.replay(entry.value.body.view(), entry.epoch, entry.at, first);
+  const auto body = entry.value.body.view();
+  const auto found = saved_.extract(index);
+  const auto first = found ? std::optional{found.mapped().digest} : std::nullopt;
+  if (found && !found.mapped().record.empty() && first->input == state.input_of(body))
+    state.follow(found.mapped().record);
+  state.replay(body, entry.epoch, entry.at, is_checked_ ? first : std::nullopt);
   if (first != state.digest())
     unsaved_.emplace_back(index, state.digest());
 }
@@ -51,9 +76,13 @@ void replay_check::start(effects& o) {
     save(index, digest, o);
 }
 
-void replay_check::applied(const executor& state, effects& o) const {
+void replay_check::applied(const executor& state, effects& o, const payload& record) const {
   ENSURE(state.point().next.value > 0, "a digest is saved before the first batch");
-  save(log_index{state.point().next.value - 1}, state.digest(), o);
+  const log_index index{state.point().next.value - 1};
+  if (record.empty())
+    save(index, state.digest(), o);
+  else
+    save({index, state.digest(), record}, o);
 }
 
 void replay_check::save(log_index index, const batch_digest& digest, effects& o) const {

@@ -8,6 +8,8 @@
 #include "actors/members.hpp"
 #include "actors/rare.hpp"
 #include "runtime/framework/effects/effects_driver.hpp"
+#include "runtime/replica/dispute_duties.hpp"
+#include "runtime/replica/program_duties.hpp"
 #include "runtime/replica/question_numbers.hpp"
 #include "runtime/replica/state_restore.hpp"
 
@@ -50,6 +52,11 @@ replica::replica(replica_setup setup)
       quarantine_(setup_.self),
       epochs_(setup_.self, first_epoch_of(setup_)), roster_{nullptr, 0, setup_.members, {}, {}},
       desk_(setup_.self, setup_.boot, setup_.seat) {
+  if (setup_.program.id != 0) {
+    programs_ = std::make_shared<program_duties>(setup_);
+    disputes_ = std::make_shared<dispute_duties>();
+    gate_ = &programs_->gate();
+  }
   if (!setup_.shard)
     return;
   shard_.emplace(setup_.self, *setup_.shard, setup_.boot);
@@ -70,6 +77,8 @@ void replica::recover(const journal_view& saved) {
     return;
   }
   quarantine_.recover(saved);
+  if (programs_)
+    programs_->recover(saved);
   // The first results of a quarantined state are known to be wrong.
   log_.recover(saved, setup_, state_.idle(), setup_.checks_replay && !quarantine_.active());
   backlog_.recover(saved, next(), epoch());
@@ -82,11 +91,16 @@ std::vector<journal_op> replica::execute_backlog(const journal_view& saved) {
     return {};
   out o;
   log_.start(*setup_.state, o);
+  result_votes votes{setup_.self};
+  votes.recover(saved);
   batch_backlog::scan(saved, next(), [&](const placed_batch& entry) {
     if (entry.epoch != epoch())
       return false;
+    // Another member may have acknowledged the result that this one has voted for.
+    const auto record = votes.own_record({next(), state_.idle().input_of(entry.value.body.view())});
+    state_.idle().follow(record);
     static_cast<void>(state_.idle().apply(entry.value.body.view(), entry.epoch, entry.at, false));
-    log_.append(entry, state_.idle(), o);
+    log_.append(entry, state_.idle(), o, record);
     return true;
   });
   backlog_.clear(o);
@@ -95,7 +109,7 @@ std::vector<journal_op> replica::execute_backlog(const journal_view& saved) {
   for (const auto& one : o.list())
     if (const auto* erase = std::get_if<erase_effect>(&one))
       rows.push_back({space + erase->from, space + erase->to, std::nullopt, true});
-    // No digests: the machine may be a stand-in.
+    // No digests without a record: the machine may be a stand-in.
     else if (const auto* save = std::get_if<save_effect>(&one); save != nullptr && save->batch)
       rows.push_back({space + save->key, save->value, save->batch, false});
   return rows;
@@ -111,6 +125,8 @@ void replica::start(out& o) {
     effects_ = std::make_shared<effects_driver>(effects_driver::setup_for(setup_.self, row, *setup_.machine));
     update_clock(o);
   }
+  if (programs_)
+    programs_->begin(group(), o);
   peers_.begin(next(), o.now());
   o.note(severity::info, "starting at index " + std::to_string(next().value) + ", log begins at " +
                              std::to_string(log_.entries().first().value));
@@ -134,6 +150,7 @@ void replica::start(out& o) {
   else
     turn_away(o);
   serve_shard(o);
+  serve_programs(o);
 }
 
 void replica::tell_rules() {
@@ -157,6 +174,8 @@ void replica::on(timer_tag tag, out& o) {
     return probe_for_reads(o);
   if (tag == replica_timers::show_batch)
     return finish_batch(o);
+  if (tag == replica_timers::await_result)
+    return run_backlog(o);
   if (tag == replica_timers::wake_up) {
     // The next tick proposes the skip, or a later sleep sets the alarm again.
     if (resting_.next_due())
@@ -188,6 +207,7 @@ void replica::tick(out& o) {
   measure_lag(o);
   upkeep(o);
   compare_states(o);
+  tick_programs(o);
   broadcast_progress(o);
   // Who follows has nobody's batches to go by, and the others say how far they are once a second at rest.
   if (!is_member() &&
@@ -200,12 +220,10 @@ void replica::tick(out& o) {
   reads_.update_links(group());
   // The learner may have lost it while it was being started: asking again for an open one is harmless.
   ask_for_barrier(reads_.overdue(group(), o.now()), o);
-  if (quarantine_.repairing() || quarantine_.may_leave()) {
-    if (auto request = quarantine_.request_snapshot(next(), peers_, o.now()))
-      o.send_now(setup_.self, std::move(*request));
-  } else if (peers_.stuck(next(), batches_arrive(), o.now()) && backlog_.empty()) {
+  if (quarantine_.repairing() || quarantine_.may_leave())
+    request_repair(o);
+  else if (peers_.stuck(next(), batches_arrive(), o.now()) && backlog_.empty())
     ask_for_sync(o);
-  }
   if (hashes_.due_at_rest(next(), o.now()))
     hash_own_state(o);
   serve_desk(o);
@@ -339,6 +357,8 @@ void replica::on(node_id from, const wire::Applied& msg, out& o) {
 }
 
 void replica::trim(out& o) {
+  if (disputes_ && disputes_->needs_log(o.now()))
+    return;
   // A repair replays this node's own log on the snapshot.
   if (const auto at = staging_.staged_at(); at && quarantine_.diverged_at())
     log_.server().hold_for(setup_.self, *at, o.now());
@@ -360,6 +380,10 @@ void replica::publish_stats(out& o) {
   if (shard_ || !setup_.threads || !is_member() || reads_.has_passed_barrier())
     lag_.check_start(next(), peers_);
   figures.catching_up = !lag_.has_caught_up() || desk_.is_publishing();
+  if (has_programs()) {
+    figures.catching_up = figures.catching_up || programs_->has_outdated_announcement(group());
+    figures.programs = programs_->status(disputes_->is_undecided(o.now()), group(), o.now());
+  }
   figures.waiting = intake_.size();
   figures.sessions = state_.sessions();
   figures.thrown = thrown_;

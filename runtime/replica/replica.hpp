@@ -27,8 +27,10 @@
 
 namespace quorate {
 
+class dispute_duties;
 class effects_driver;
 class majority_clock;
+class program_duties;
 
 /// Numbers the batches that the protocol delivers, applies them once, answers who waits, serves reads and
 /// sync.
@@ -46,7 +48,7 @@ public:
                reached, fell_behind, wire::Applied, wire::ReadPoint, fetch_log, apply_entries, begin_other,
                other_whole, state_hashed, watch_state, watch_clock, node_command, client_submission, newcomer,
                change_requests, node_stops, stepped_aside, shard_assignment, coordinator_view,
-               courier_replies, batch_executed>;
+               courier_replies, batch_executed, wire::ResultExchange, program_request>;
   static constexpr role_kind kind = role_kind::replica;
 
   explicit replica(replica_setup setup);
@@ -102,6 +104,8 @@ public:
   void on(node_id from, const coordinator_view& msg, out& o);
   void on(node_id from, const courier_replies& msg, out& o);
   void on(node_id from, const batch_executed& msg, out& o);
+  void on(node_id from, const wire::ResultExchange& msg, out& o);
+  void on(node_id from, const program_request& msg, out& o);
   void on(journal_rows rows, out& o);
   void on(timer_tag tag, out& o);
 
@@ -110,7 +114,9 @@ public:
 private:
   friend struct testing::spoil<replica>;
 
-  [[nodiscard]] replica_view group() const { return {setup_, state_, epochs_, roster_, peers_, quarantine_}; }
+  [[nodiscard]] replica_view group() const {
+    return {setup_, state_, epochs_, roster_, peers_, quarantine_, gate_};
+  }
 
   // --- epochs
   [[nodiscard]] epoch_id epoch() const { return group().epoch(); }
@@ -155,6 +161,18 @@ private:
 
   /// Ends a hold that lasts too long, and proposes the waiting commands again once it has ended.
   void serve_hold(out& o);
+
+  // --- the members' programs (replica_programs.cpp)
+  [[nodiscard]] bool has_programs() const;
+  /// Returns the record that the batch follows, an empty one if this replica executes it, or nothing while it has to wait.
+  [[nodiscard]] std::optional<payload> await_result(const placed_batch& entry, out& o);
+  void ask_for_snapshot(out& o);
+  /// Proposes this member's announcement and a dispute, and gives up a state that has lost one.
+  void serve_programs(out& o);
+  void tick_programs(out& o);
+  /// Takes the receipts for other groups out of the last batch's results.
+  void answer_once_confirmed(std::vector<outcome>& results, out& o);
+  void request_repair(out& o);
 
   // --- the log and its execution (replica_execution.cpp)
   /// Whether the learner's deliveries and barriers continue the log.
@@ -256,6 +274,11 @@ private:
   resting_clocks resting_{setup_.self};
   std::optional<shard_duties> shard_;
   std::shared_ptr<effects_driver> effects_;  ///< null unless the machine runs actors
+  // These three are null unless the replica knows its program.
+  std::shared_ptr<program_duties> programs_;
+  std::shared_ptr<dispute_duties> disputes_;
+  confirmation_gate* gate_ = nullptr;  ///< a part of `programs_`
+  time_point snapshot_wanted_at_{};
 };
 
 }  // namespace quorate

@@ -2,6 +2,7 @@
 // How a replica carries out what shard_duties, resting_clocks and effects_driver decide.
 #include "actors/ensure.hpp"
 #include "runtime/framework/effects/effects_driver.hpp"
+#include "runtime/replica/program_duties.hpp"
 #include "runtime/replica/replica.hpp"
 
 #include <algorithm>
@@ -62,12 +63,16 @@ void replica::serve_shard(out& o) {
   lag_.check_start(next(), peers_);
   if (shard_->assigned().may_seal && !state_.running())
     shard_->serve_store(group(), o.now());
+  shard_->is_announcing = programs_ && programs_->has_outdated_announcement(group());
   if (auto news = shard_->take_progress(group(), lag_, cuts_.has_views()))
     o.send_now(setup_.self, std::move(*news));  // of executed batches, which a majority has on disk
   if (intake_.size() > 0 || !reads_.empty() || shard_->needs_peers(group(), watchers_.feed_waits()))
     keep_awake(shard_sleep::work::shared, o);
   // The mover repeats a change until the record shows it, so its outcome is not needed.
-  if (const auto change = shard_->next_change(group(), o.now()))
+  auto change = shard_->next_change(group(), o.now());
+  if (has_programs())
+    change = programs_->step_once_confirmed(std::move(change), divergence_.agreed(), o.now());
+  if (change)
     propose_own(command_kind::change_cluster, payload{change->SerializeAsString()}, o);
   if (const auto probe = shard_->mover.take_probe())
     ask_peers(probe->to, probe->id, o, newest().protocol());
@@ -88,6 +93,8 @@ void replica::sleep_when_idle(out& o) {
   if (!log_.flush_at_rest(*setup_.state, o.now()) || hashes_.running() ||
       !shard_->sleep.try_to_sleep(o.now()))
     return;
+  if (programs_)
+    programs_->rest(log_.entries().first(), group(), o);
   resting_.set_wake_up(group(), o);
   o.send_now(setup_.self, shard_sleeps{true});
   watch_timers(o);
@@ -155,11 +162,16 @@ void replica::serve_effects(out& o) {
   if (todo.again_at != time_point::max())
     o.set_timer(replica_timers::run_effects, std::max(todo.again_at - o.now(), duration{0}));
   // send_now: these result from executed batches, which a majority has on disk.
-  for (auto& request : todo.requests)
-    if (request.shards.keyspace.empty() && !shard_)
-      o.send_now(setup_.self, client_requests{{std::move(request)}});
+  for (auto& request : todo.requests) {
+    const auto is_tick = std::exchange(todo.begins_with_tick, false);
+    const auto is_for_edge = request.shards.keyspace.empty() && !shard_;
+    auto message = is_for_edge ? box::of(client_requests{{std::move(request)}})
+                               : box::of(keyspace_requests{{std::move(request)}});
+    if (is_tick || gate_ == nullptr || gate_->is_open())
+      o.send_box({setup_.self}, std::move(message), true);
     else
-      o.send_now(setup_.self, keyspace_requests{{std::move(request)}});
+      gate_->send(setup_.self, std::move(message), {}, o);
+  }
   if (todo.ack)
     propose_own(command_kind::node, std::move(*todo.ack), o);
   trim_events(o);

@@ -4,6 +4,7 @@
 
 #include "actors/members.hpp"
 #include "runtime/members/epoch_lookup.hpp"
+#include "runtime/replica/program_duties.hpp"
 
 #include <algorithm>
 
@@ -82,6 +83,7 @@ void replica::adopt(const epoch_view& newest, out& o) {
   intake_.repeat_withdrawals(group(), o);
   auto wanted = reads_.pending().reopen(o.now());
   ask_for_barrier(wanted ? wanted : reads_.pending().open(o.now()), o);
+  serve_programs(o);
 }
 
 void replica::turn_away(out& o) {
@@ -140,6 +142,8 @@ void replica::on(node_id, const coordinator_view& msg, out&) {
 
 void replica::on(node_id, const node_stops& msg, out& o) {
   keep_awake(shard_sleep::work::shared, o);
+  if (programs_)
+    programs_->step_aside(group(), o);
   if (epochs_.is_open() && is_member())
     o.send_now(group().to_epoch(), setup_.self, step_aside{msg.id});
   else

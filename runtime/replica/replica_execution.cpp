@@ -2,6 +2,7 @@
 // How a replica appends batches to its log, and has the executor follow it.
 #include "actors/rare.hpp"
 #include "runtime/messages/stored_texts.hpp"
+#include "runtime/replica/program_duties.hpp"
 #include "runtime/replica/replica.hpp"
 
 #include <bit>
@@ -75,7 +76,11 @@ void replica::run_backlog(out& o) {
       break;
     ENSURE(entry->epoch == epoch(), "a batch is executed after the seal of its epoch");
     keep_awake(shard_sleep::work::shared, o);
-    if (auto results = state_.try_here(*entry, intake_.size() > 0, executed)) {
+    const auto record = await_result(*entry, o);
+    if (!record)
+      break;
+    state_.idle().follow(*record);
+    if (auto results = state_.try_here(*entry, intake_.size() > 0, executed, record->size())) {
       take_in(*entry, std::move(*results), o.now(), o);
       continue;
     }
@@ -101,7 +106,7 @@ void replica::answer_transfers(bool all, out& o) {
 void replica::on(node_id, const batch_executed& msg, out& o) {
   if (!state_.ended(msg.index, o.now()))
     return;
-  if (auto notice = state_.probe().executed())
+  if (auto notice = state_.runs_trial() ? std::nullopt : state_.probe().executed())
     o.send_now(group().other_members(), std::move(*notice));  // it only ends a wait
   finish_batch(o);
 }
@@ -115,7 +120,12 @@ void replica::finish_batch(out& o) {
   const auto began = o.now() - state_.running_for(o.now());
   const auto* entry = backlog_.front(o);
   ENSURE(entry != nullptr, "the running batch has left the backlog");
-  take_in(*entry, state_.finish(), began, o);
+  const auto is_trial = state_.runs_trial();
+  auto results = state_.finish();
+  if (is_trial)
+    programs_->finish_trial(group(), o);
+  else
+    take_in(*entry, std::move(results), began, o);
   for (auto& postponed : postponed_.take())
     std::visit(
         [&]<class Message>(Message& msg) {
@@ -141,12 +151,25 @@ void replica::take_in(const placed_batch& entry, std::vector<outcome> results, t
   lag_.executed(results.size(), o.now() - began);
   if (shard_)
     shard_->load.executed(results, o.now() - began);
-  log_.append(entry, state_.idle(), o);
+  auto [record, was_followed] = state_.idle().take_record();
+  log_.append(entry, state_.idle(), o, was_followed ? record : payload{});
   cuts_.update_views(group(), o);
   tell_rules();
   divergence_.applied(next(), state_.point().state_hash);
   if (hashes_.due(next(), o.now()))
     hash_own_state(o);
+  if (programs_ && state_.idle().programs()) {
+    // The same handler may now make the replicas differ again.
+    if (has_programs() && !programs_->programs()->disputes().empty() &&
+        state_.idle().programs()->disputes().empty())
+      quarantine_.forget_repairs();
+    programs_->executed(std::move(record), was_followed, log_.entries().first(), group(), o);
+    // The others' hashes may be here already.
+    if (!gate_->is_open())
+      gate_->confirm(divergence_.agreed_now(), o);
+    if (!gate_->is_open())
+      answer_once_confirmed(results, o);
+  }
   auto told = intake_.waiting().take(std::move(results));
   if (const auto own = told.edges.find(setup_.self); own != told.edges.end()) {
     own->second.batch = value.id;
@@ -185,6 +208,7 @@ void replica::state_advanced(out& o) {
   announcer_.announce(group(), o);
   serve_clocks(o);
   serve_effects(o);
+  serve_programs(o);
 }
 
 }  // namespace quorate

@@ -8,6 +8,7 @@
 #include "runtime/messages/timings.hpp"
 #include "runtime/replica/executor.hpp"
 #include "runtime/replica/group_threads.hpp"
+#include "runtime/replica/program_settings.hpp"
 #include "runtime/replica/shard_duties.hpp"
 #include "runtime/shards/shard_settings.hpp"
 
@@ -44,6 +45,7 @@ struct replica_setup {
   bool checks_replay = true;                        ///< false if `machine` only stands in for the cluster's
   std::shared_ptr<execution_threads> threads = {};  ///< null: batches are executed in the replica's own steps
   plan_gate may_follow_plan = {};
+  program_settings program = {};
 };
 
 }  // namespace quorate

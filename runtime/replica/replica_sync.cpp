@@ -5,6 +5,8 @@
 #include "actors/ensure.hpp"
 #include "actors/fatal_storage_error.hpp"
 #include "actors/rare.hpp"
+#include "runtime/replica/dispute_duties.hpp"
+#include "runtime/replica/program_duties.hpp"
 #include "runtime/replica/state_restore.hpp"
 
 #include <algorithm>
@@ -71,6 +73,8 @@ void replica::on(node_id, const state_hashed& msg, out& o) {
 void replica::on(journal_rows rows, out& o) {
   if (backlog_.take_rows(rows))
     return run_backlog(o);
+  if (programs_ && result_archive::is_own_read(rows.id))
+    return programs_->take_rows(std::move(rows), log_.entries().first(), group(), o);
   if (state_.running())
     return postponed_.add(setup_.self, std::move(rows));
   const auto complete = rows.complete;
@@ -128,7 +132,8 @@ void replica::on(node_id from, const other_whole& msg, out& o) {
   if (const auto failed = runs->load())
     fatal_storage_error(failed->message);
   if (quarantine_.active()) {
-    quarantine_.begin_repair(msg.transfer, msg.other, std::move(runs));
+    auto may_replay = programs_ ? programs_->repair_filter(runs->point().next) : nullptr;
+    quarantine_.begin_repair(msg.transfer, msg.other, std::move(runs), std::move(may_replay));
     advance_repair(o);
     return;
   }
@@ -162,6 +167,10 @@ void replica::load_replaced_state(log_index at, out& o) {
   hashes_.replaced();
   log_.state_replaced(next(), o);
   backlog_.advance(next());
+  if (programs_) {
+    programs_->begin(group(), o);
+    disputes_->state_replaced();
+  }
   if (quarantine_.active()) {
     // The new state is no successor of the old one, so the reader must drop its cache.
     o.send_now(setup_.self, read_job{nullptr, next(), {}});
@@ -172,6 +181,8 @@ void replica::load_replaced_state(log_index at, out& o) {
     pass_on(o);
   state_advanced(o);
   compare_states(o);
+  if (has_programs())
+    o.set_timer(replica_timers::await_result, 1ms);
 }
 
 // --- quarantine ----------------------------------------------------------------------------------
@@ -180,6 +191,12 @@ void replica::compare_states(out& o) {
   const auto found = divergence_.judge(roster_.members, o);
   if (found.diverged && !quarantine_.active())
     enter_quarantine(*found.diverged, o);
+  if (has_programs()) {
+    if (!quarantine_.active())
+      gate_->confirm(divergence_.agreed(), o);
+    disputes_->observe(found.chains_differ, std::max(divergence_.agreed(), log_.entries().first()), group(),
+                       o);
+  }
   hashes_.set_disputed(found.disputed.has_value());
   divergence_.track_dispute(found.disputed, roster_.members, o);
 }
@@ -203,6 +220,8 @@ void replica::release_clients(out& o) {
 }
 
 void replica::stop_service(out& o) {
+  if (gate_ != nullptr)
+    gate_->give_up_before(time_point::max(), o);
   intake_.stop(o);
   ask_for_barrier(reads_.stop(), o);
   // send_now: refusing service reveals nothing.

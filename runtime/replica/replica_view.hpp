@@ -12,6 +12,7 @@
 #include "runtime/messages/clock_messages.hpp"
 #include "runtime/messages/feed_messages.hpp"
 #include "runtime/messages/local_messages.hpp"
+#include "runtime/messages/program_messages.hpp"
 #include "runtime/replica/batch_execution.hpp"
 #include "runtime/replica/epoch_roster.hpp"
 #include "runtime/replica/quarantine.hpp"
@@ -32,7 +33,7 @@ using replica_out =
            other_begun, peer_lags, hash_state, replica_stats, replica_load, ready, client_outcomes,
            quarantined, stop_serving, serve_again, state_moved, clock_moved, handover, epoch_began,
            record_changed, epochs_retired, not_a_member, client_replies, cluster_changed, shard_progress,
-           shard_sleeps, client_requests, keyspace_requests, lag_status>;
+           shard_sleeps, client_requests, keyspace_requests, lag_status, wire::ResultExchange>;
 
 namespace replica_timers {
 
@@ -40,12 +41,15 @@ inline constexpr timer_tag tick{1};
 inline constexpr timer_tag next_barrier{2};
 inline constexpr timer_tag probe{3};
 inline constexpr timer_tag show_batch{4};
+inline constexpr timer_tag await_result{5};
 inline constexpr timer_tag wake_up{40};
 inline constexpr timer_tag run_effects{41};
 inline constexpr timer_tag watch_timers{42};
 inline constexpr timer_tag expire_cuts{43};
 
 }  // namespace replica_timers
+
+class confirmation_gate;
 
 /// A part gets this for one call, and does not keep it.
 struct replica_view {
@@ -55,6 +59,7 @@ struct replica_view {
   const epoch_roster& roster;
   const peer_progress& peers;
   const quorate::quarantine& quarantine;
+  confirmation_gate* gate = nullptr;  ///< null unless the replica knows its program
 
   [[nodiscard]] node_id self() const { return setup.self; }
   [[nodiscard]] log_index next() const { return state.point().next; }

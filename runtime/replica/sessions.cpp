@@ -17,6 +17,16 @@ constexpr std::size_t usual_record_bytes = 1'000;
 
 }  // namespace
 
+sessions sessions::copy() const {
+  sessions other{limits_};
+  other.open_ = open_;
+  for (auto& [id, one] : other.open_)
+    one.near = {};
+  other.bytes_ = bytes_;
+  other.live_ = live_;
+  return other;
+}
+
 session_id sessions::open(log_index index, std::size_t position, std::uint64_t from, std::string owner) {
   const session_id id{(from + index.value + 1) * limits::batch_commands_max + position};
   ENSURE(!open_.contains(id), "session " + std::to_string(id.value) + " opened twice");

@@ -52,6 +52,9 @@ public:
   sessions(sessions&&) = default;
   sessions& operator=(sessions&&) = default;
 
+  /// \pre no change is waiting for `save`
+  [[nodiscard]] sessions copy() const;
+
   /// Opens a session at this place of the log; evicts the longest unused one where there are too many. Its id
   /// is made from the place: index times limits::batch_commands_max plus position. `from` is added to the index there: after a
   /// forced recovery places are given out again that clients have sessions of.

@@ -104,7 +104,7 @@ std::optional<shard_progress> shard_duties::take_progress(const replica_view& gr
     now.state = replica_state::copying;
   else if (!lag.has_heard_majority())
     now.state = replica_state::starting;
-  else if (!lag.has_caught_up() || group.peers.is_lagging(self_))
+  else if (!lag.has_caught_up() || is_announcing || group.peers.is_lagging(self_))
     now.state = replica_state::catching_up;
   else
     now.state = replica_state::serving;

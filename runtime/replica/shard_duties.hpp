@@ -67,6 +67,8 @@ public:
   shard_sleep sleep;
   catch_up_gap gap;
   shard_load_meter load;
+  bool is_announcing =
+      false;  ///< the group does not know this node's new program yet, so it has not caught up
 
 private:
   node_id self_;

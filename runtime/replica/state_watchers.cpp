@@ -2,6 +2,7 @@
 #include "runtime/replica/state_watchers.hpp"
 
 #include "runtime/access/view_with_rules.hpp"
+#include "runtime/replica/confirmation_gate.hpp"
 #include "runtime/shards/shard_count.hpp"
 
 #include <algorithm>
@@ -27,6 +28,16 @@ std::optional<state_moved> end_of_streams_at_seal(const replica_view& group) {
   if (group.state.record().split().first_child() == 0)
     return std::nullopt;
   return state_moved{nullptr, group.next(), errc::moved, shard_split_error()};
+}
+
+/// A view has events, and so waits for a confirmation. An error waits behind such a view.
+void send_to_feed(state_moved news, const replica_view& group, replica_out& o) {
+  auto* gate = group.gate;
+  if (gate == nullptr || gate->is_open() || (!news.view && !gate->holds_messages()))
+    return o.send_now(group.self(), std::move(news));
+  static const payload unconfirmed{"no majority has confirmed this node's state"};
+  auto instead = box::of(news.view ? state_moved{nullptr, news.at, errc::no_quorum, unconfirmed} : news);
+  gate->send(group.self(), box::of(std::move(news)), std::move(instead), o);
 }
 
 }  // namespace
@@ -67,7 +78,7 @@ void state_watchers::notify(const replica_view& group, replica_out& o) {
     news.view = with_rules(group.state.view(), group.state.rules());
   news.backlog = passed_.take(o.now());
   feed_.reset();
-  o.send_now(group.self(), std::move(news));
+  send_to_feed(std::move(news), group, o);
 }
 
 void state_watchers::tick(const replica_view& group, time_point now) {
@@ -84,13 +95,12 @@ bool state_watchers::complete(token id, const replica_view& group, replica_out& 
     return false;
   ENSURE(!group.quarantine.active(), "the feed's read has outlasted the start of a quarantine");
   if (auto sealed = end_of_streams_at_seal(group)) {
-    o.send_now(group.self(), std::move(*sealed));
+    send_to_feed(std::move(*sealed), group, o);
     return true;
   }
   auto view = with_rules(group.state.view(), group.state.rules());
-  o.send_now(
-      group.self(),
-      state_moved{std::move(view), group.next(), errc::ok, {}, id.value % feed_read, passed_.take(o.now())});
+  send_to_feed({std::move(view), group.next(), errc::ok, {}, id.value % feed_read, passed_.take(o.now())},
+               group, o);
   return true;
 }
 

@@ -49,6 +49,7 @@ public:
   [[nodiscard]] status set_balancer(balancers::chosen_policy policy) override;
   [[nodiscard]] status set_log(const log_request& request) override;
   [[nodiscard]] std::string log_levels() const override { return parts_.log.levels_text(); }
+  void repair_programs(const program_request& request) override { parts_.host.repair_programs(request); }
 
   /// Takes the replies for `edge`.
   void deliver(const std::vector<client_reply>& replies);

@@ -338,6 +338,7 @@ metric_facts node_monitor::metric_facts_with(http_traffic http) const {
   f.actors = disk_.read([this, shards = f.page.shards] { return actors_.figures(shards); })
                  .value_or(actor_figures{});
   f.pools = parts_.host->figures_of_pools();
+  f.programs = figures_of_programs(f.board.replica, f.page.shards);
   f.process = read_process_figures();
   if (parts_.state_writes != nullptr)
     f.state_writes = parts_.state_writes->get();
@@ -368,6 +369,17 @@ std::string node_monitor::actor_status() const {
     return {};
   figures->keyspace_faults = faults_of_keyspaces();
   return actor_status_page(*figures);
+}
+
+program_figures node_monitor::figures_of_programs(const replica_stats& cluster,
+                                                  const shard_board::contents& shards) const {
+  const auto& own = parts_.host->program();
+  return program_figures::of(own.id, own.crashes.get(), cluster, shards);
+}
+
+std::string node_monitor::programs(bool with_keys) const {
+  return program_page(figures_of_programs(parts_.host->figures().replica, parts_.host->shard_figures()),
+                      with_keys);
 }
 
 std::string node_monitor::console(std::uint64_t since) const {

@@ -32,6 +32,7 @@ class gateway;
 class cluster_clock;
 class history_watch;
 struct metric_facts;
+struct program_figures;
 
 /// What a module's client port adds to the metrics and the console. None of the functions is null.
 struct port_figures {
@@ -96,6 +97,7 @@ public:
   [[nodiscard]] std::string sampled_metrics() const override;
   /// Empty while the disk hangs.
   [[nodiscard]] std::string actor_status() const override;
+  [[nodiscard]] std::string programs(bool with_keys) const override;
   [[nodiscard]] std::optional<std::string> trace(const std::string& id) const override {
     return tracer_.find(id);
   }
@@ -126,6 +128,8 @@ private:
   [[nodiscard]] std::vector<std::pair<std::string, double>> machine_figures() const;
   /// Empty until the node has caught up, since an old shard map may lack keyspaces.
   [[nodiscard]] std::vector<keyspace_fault> faults_of_keyspaces() const;
+  [[nodiscard]] program_figures figures_of_programs(const replica_stats& cluster,
+                                                    const shard_board::contents& shards) const;
   /// Empty without TLS.
   [[nodiscard]] std::vector<certificate_expiry> expiries(bool with_peer_certificates = true) const;
   /// Returns 0 if the disk has hung since the node got its cluster. \pre it has one

@@ -27,6 +27,7 @@
 #include "runtime/server/node_data.hpp"
 #include "runtime/server/node_modules.hpp"
 #include "runtime/server/node_monitor.hpp"
+#include "runtime/server/node_program.hpp"
 #include "runtime/server/node_scrub.hpp"
 #include "runtime/server/peer_addresses.hpp"
 #include "runtime/server/scale_down.hpp"
@@ -391,6 +392,7 @@ void running_node::assembly::start_roles(const http_options& http) {
   node_host_setup h;
   h.node = node_of_spec(boot_.spec, boot_.self, disk->disk(), disk->boot(), setup_.machine);
   modules_.mode->configure_roles(h.node);
+  h.node.program = program_of_node(boot_.spec, h.node, disk->path(), log_);
   h.node.timings.flush_every = staggered(h.node.timings.flush_every, boot_.self.id);
   state_ = std::make_unique<latched_store>(*state, failure_);
   h.node.state = state_.get();

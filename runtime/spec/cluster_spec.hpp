@@ -95,6 +95,7 @@ struct spec_timeouts {
   /// How long a keyspace with `auto_shards` must have needed more shards before it splits.
   duration split_after = std::chrono::minutes{10};
   duration split_interval = std::chrono::hours{1};  ///< the least time between two such splits
+  duration handler{0};  ///< a call of a handler that takes longer counts as crashed; 0: none does
 };
 
 struct spec_limits {
@@ -175,6 +176,9 @@ struct cluster_spec {
   std::vector<pool_spec> pools = {};
   /// The web pages that may call the HTTP API with a bearer token, such as "https://app.example.com".
   std::vector<std::string> allowed_origins = {};
+  std::string program_id = {};  ///< replaces the build ID, for different builds that compute the same results
+  std::string program_settings = {};  ///< extends it, for settings that change results
+  bool confirm_results = false;  ///< a majority agrees on each result of user code, even with equal programs
 
   /// The node called `wanted`, or null.
   [[nodiscard]] const node_spec* find(std::string_view wanted) const;

@@ -100,6 +100,7 @@ caf::settings cluster_values(const cluster_spec& spec) {
     set_value(section("timeouts"), "replace-empty", spec.timeouts.replace_empty);
   set_value(section("timeouts"), "split-after", spec.timeouts.split_after);
   set_value(section("timeouts"), "split-interval", spec.timeouts.split_interval);
+  set_if_given(section("timeouts"), "handler", spec.timeouts.handler);
   set_value(section("etcd"), "progress", spec.etcd.progress);
 
   const auto& limits = spec.limits;

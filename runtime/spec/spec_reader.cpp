@@ -176,6 +176,11 @@ status spec_reader::read_names() {
   };
   if (auto problem = read_name("cluster.name", spec_.name))
     return problem;
+  for (const auto& [path, to] : {std::pair{"cluster.program-id", &spec_.program_id},
+                                 std::pair{"cluster.program-settings", &spec_.program_settings}})
+    if (const auto* value = value_at(path); value != nullptr)
+      *to = caf::get<std::string>(*value);
+  read_flag("cluster.confirm-results", spec_.confirm_results);
   if (auto problem = known("protocol", known_.protocols, spec_.protocol))
     return problem;
   if (auto problem = known("balancer", known_.balancers, spec_.balancer))
@@ -417,6 +422,8 @@ status spec_reader::read_timeouts() {
   if (auto problem = read_duration("cluster.timeouts.split-after", 1s, 24h * 30, out.split_after))
     return problem;
   if (auto problem = read_duration("cluster.timeouts.split-interval", 1s, 24h * 30, out.split_interval))
+    return problem;
+  if (auto problem = read_duration("cluster.timeouts.handler", 1s, 24h, out.handler))
     return problem;
   if (auto problem = read_duration("cluster.etcd.progress", 10ms, 1h, spec_.etcd.progress))
     return problem;

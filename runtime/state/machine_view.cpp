@@ -282,6 +282,16 @@ std::optional<std::pair<std::string, std::string>> batch_state::last_below(std::
   return found;
 }
 
+std::size_t batch_state::changed_bytes(std::size_t bytes_per_change) const {
+  order_changes();
+  std::size_t bytes = 0;
+  for (const auto& [from, to] : erased_.list())
+    bytes += from.size() + to.size() + bytes_per_change;
+  for (const auto& [key, value] : changes_)
+    bytes += key.size() + (value ? value->size() : 0) + bytes_per_change;
+  return bytes;
+}
+
 void batch_state::keep(store_batch& to, std::string_view prefix) {
   // Before what was put there since.
   for (const auto& [from, end] : erased_.list()) {

@@ -57,6 +57,8 @@ public:
   void keep(store_batch& to, std::string_view prefix = {});
   /// Moves the changes to what lies below. \pre that is `to`
   void keep(batch_state& to);
+  /// The size of the changes: of their keys and values, and `bytes_per_change` for each.
+  [[nodiscard]] std::size_t changed_bytes(std::size_t bytes_per_change) const;
   void undo() {
     changes_.clear();
     last_read_ = changes_.end();

@@ -15,7 +15,7 @@ std::string read_snapshot_rows(const store_view& state, std::string_view from, s
       return false;
     }
     if (!key.starts_with(store_keys::session) && !key.starts_with(store_keys::outcome) &&
-        key != store_keys::cut) {
+        key != store_keys::cut && key != store_keys::programs) {
       rows.add_keys(std::string{key});
       rows.add_values(std::string{value});
       added += key.size() + value.size();

@@ -12,6 +12,7 @@ inline constexpr std::string_view applied = "a";      ///< where the replica sta
 inline constexpr std::string_view cut = "c";          ///< a cuts::State
 inline constexpr std::string_view epoch = "e";        ///< the record of the newest epoch
 inline constexpr std::string_view first_epoch = "f";  ///< the first record of a shard that a split has made
+inline constexpr std::string_view programs = "g";     ///< a wire::ProgramState
 inline constexpr std::string_view outcome = "o";      ///< + index: outcomes of the commands of one batch
 inline constexpr std::string_view placeholder = "p";  ///< only in a placeholder, see state_restore.hpp
 inline constexpr std::string_view session = "s";      ///< + session id

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tests/cost/counted_cluster.hpp"
 
+#include "actors/crash_notes.hpp"
 #include "actors/ensure.hpp"
 #include "runtime/framework/pools/instances/pool_host.hpp"
 #include "runtime/node/shell/node_host.hpp"
@@ -102,6 +103,8 @@ void counted_cluster::start(member& node, const cluster_spec& spec, const machin
   setup.node.addresses.clear();
   // Hashing the state gets a share of the time. It takes none here, so it would run far more often than on a real node.
   setup.node.memory.set("replica.hash_every", std::uint64_t{1} << 30);
+  const std::shared_ptr<crash_notes::word[]> notes{new crash_notes::word[crash_notes::word_count]};
+  setup.node.program = {.id = 1, .crashes = std::make_shared<crash_notes>(notes, 1)};
   setup.node.state = state.get();
   setup.node.saved = setup.target.get();
   if (pools_)

@@ -150,6 +150,8 @@ DATA_ROUTES = ("/append_log", "/log", "/command", "/query", "/actors", "/kv", "/
 EXPECTED |= dict(in_keyspace(route, *row) for route, row in EXPECTED.items()
                  if "/" + route.split("/")[1] in DATA_ROUTES)
 EXPECTED["GET /actors/status"] = (OBSERVERS,)
+EXPECTED["GET /programs"] = (OBSERVERS,)
+EXPECTED |= {f"POST /programs/{action}": (ADMINS,) for action in ("abort", "force", "resume", "winner")}
 EXPECTED["GET /workflows"] = (KNOWN,)
 EXPECTED["GET /pools"] = (OBSERVERS,)
 EXPECTED["POST /pools/{name}/{message}"] = (KNOWN, "/pools/missing/Render")

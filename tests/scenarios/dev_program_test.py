@@ -177,12 +177,11 @@ class DevProgramTest(unittest.TestCase):
         self.await_note("all nodes run the new build")
 
     def test_replicas_that_differ_are_reported(self):
-        # Each node has another result, so that no majority repairs the others.
         self.build(f"RELEASE=random exec '{FRAGILE}'")
         self.start()
         self.ask("keyspace", "create", "books", "--machine=services", "--shards=1", "--wait=1m")
         self.add("--keyspace=books")
-        self.await_note("the replicas differ: .*shard 0 of books.*version.*empty data")
+        self.await_note("fragile.Add of the actor ledger .* different results .*shard 0 of the keyspace books")
         self.assertEqual(self.attempt("doctor").returncode, 1)
 
     def test_changed_results_are_reported_during_the_restarts_and_end_with_equal_replicas(self):

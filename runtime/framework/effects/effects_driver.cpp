@@ -144,6 +144,7 @@ void effects_driver::run_timers(std::span<const member> members, duration patien
   request.mutable_tick();
   *request.mutable_pace() = tick_pace_.at(now);
   tick_ = send(setup_.own_shard, std::move(request), out);
+  out.begins_with_tick = true;
   ticks_before_ = head_.ticks();
   out.again_at = tick_at_ = now + courier::reply_timeout;
 }

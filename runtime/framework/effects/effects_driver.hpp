@@ -32,7 +32,8 @@ public:
     std::vector<client_request> requests;  ///< for group 0 unless they name a keyspace
     std::optional<payload> ack;
     time_point again_at = time_point::max();
-    bool busy = false;  ///< the shard must not sleep
+    bool busy = false;              ///< the shard must not sleep
+    bool begins_with_tick = false;  ///< the first request is one, and so stays within the group
   };
 
   /// `row` is null in group 0.

@@ -49,6 +49,15 @@ std::uint64_t identity_of(std::uint64_t first, std::uint64_t second, std::uint64
   return hash_bytes(0, {bytes.data(), bytes.size()});
 }
 
+/// `writes` are those of the last call that has succeeded.
+std::uint64_t digest_of_call(const machine_answer& answer, const store_batch& writes) {
+  auto digest = hash_in_lanes(static_cast<std::uint64_t>(answer.code), answer.body);
+  if (answer.code == errc::ok)
+    for (const auto& op : writes.ops())
+      digest = hash_in_lanes(hash_bytes(digest, op.key), op.value);
+  return digest;
+}
+
 /// Returns the response to a worker that may mean another shard by this one's number.
 std::optional<machine_answer> check_consumed_shards(const effect_wire::Request::Consume& request,
                                                     const effect_wire::Head& head, std::uint32_t shards) {
@@ -157,8 +166,8 @@ actor_batch::command_type actor_batch::describe(std::string_view actor, std::str
   const auto is_elsewhere =
       own->keyspace && *own->keyspace != at_.keyspace && state_.level() >= actor_effects_level;
   const auto feature = actor_features::read(state_, actor);
-  return {enabled,       feature.version,          own->find(message), is_elsewhere ? own : nullptr,
-          meter_of(own), feature.has_foreign_rows, feature.is_prepared};
+  return {enabled,       feature.version,          own->find(message),  is_elsewhere ? own : nullptr,
+          meter_of(own), feature.has_foreign_rows, feature.is_prepared, own->workflow != nullptr};
 }
 
 const actor_batch::command_type& actor_batch::look_up(const actor_envelope& envelope) {
@@ -177,6 +186,26 @@ machine_answer actor_batch::invoke(const command_type& type, const actor_envelop
   if (type.placed != nullptr && !is_local)
     if (auto refusal = check_placement(*type.placed, at_, state_, state_.level()))
       return std::move(*refusal);
+  if (guard_ == nullptr)
+    return run_and_commit(type, envelope, why, is_local);
+  const guarded_call call{envelope.actor, type.handler->name, envelope.key.value_or(""),
+                          why.identity,   why.is_client,      type.is_workflow};
+  if (auto refusal = guard_->enter(call))
+    return {errc::invalid_command, std::move(*refusal)};
+  try {
+    auto answer = run_and_commit(type, envelope, why, is_local);
+    guard_->leave(call, digest_of_call(answer, writes_));
+    return answer;
+  } catch (const std::bad_alloc&) {
+    throw;  // it ends the node, and counts as a crash of this call
+  } catch (...) {
+    guard_->leave(call, 0);
+    throw;
+  }
+}
+
+machine_answer actor_batch::run_and_commit(const command_type& type, const actor_envelope& envelope,
+                                           const command_effects::cause& why, bool is_local) {
   command_effects effects{pending_, at_, why};
   machine_answer answer;
   try {

@@ -3,6 +3,7 @@
 // Internal header: it may change in any release.
 #pragma once
 
+#include "actors/handler_guard.hpp"
 #include "runtime/framework/effects/handler_pace.hpp"
 #include "runtime/framework/host/actor_meter.hpp"
 #include "runtime/framework/host/command_effects.hpp"
@@ -47,6 +48,7 @@ private:
     actor_meter* meter = nullptr;
     bool has_foreign_rows = false;
     bool is_prepared = false;
+    bool is_workflow = false;
   };
 
   struct work {
@@ -60,6 +62,9 @@ private:
   [[nodiscard]] const command_type& look_up(const actor_envelope& envelope);
   [[nodiscard]] machine_answer invoke(const command_type& type, const actor_envelope& envelope,
                                       const command_effects::cause& why, bool is_local);
+  /// The part of `invoke` that follows the guard's consent.
+  [[nodiscard]] machine_answer run_and_commit(const command_type& type, const actor_envelope& envelope,
+                                              const command_effects::cause& why, bool is_local);
   [[nodiscard]] machine_answer unknown_command(const actor_envelope& envelope,
                                                const command_type& type) const;
   /// Returns null if this program has no such actor.
@@ -92,6 +97,7 @@ private:
   const group_location& at_;
   log_index index_;
   machine_state& state_;
+  handler_guard* guard_ = handler_guard::current();
   batch_state pending_;  ///< the writes of the current handler
   store_batch writes_;
   bool awaits_split_ = false;  ///< the last `commit` has failed

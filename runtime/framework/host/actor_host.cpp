@@ -118,6 +118,9 @@ machine_answer actor_host::query(std::string_view request, const store_view& vie
                     false,           shard_};
   if (feature.has_foreign_rows)
     call.is_foreign = foreign_row_test(shard_, shards_, view);
+  if (auto* guard = handler_guard::current())
+    if (auto refusal = guard->enter({envelope->actor, handler->name, envelope->key.value_or("")}))
+      return {errc::invalid_command, std::move(*refusal)};
   return run_handler(*handler, call);
 }
 

@@ -47,6 +47,7 @@ namespace failure_texts {
 inline constexpr std::string_view thrown = "The handler threw an exception.";
 inline constexpr std::string_view malformed = " is malformed, or does not match the request's key.";
 inline constexpr std::string_view misplaced = "; use its default handle, ";
+inline constexpr std::string_view suspended = ", and is suspended; see quorate program status.";
 
 }  // namespace failure_texts
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/framework/workflows/run_progress.hpp"
 
+#include "actors/handler_guard.hpp"
 #include "actors/wording.hpp"
 
 #include <algorithm>
@@ -64,6 +65,8 @@ void run_progress::go_on() {
   // While the group is paused, the timer waits, and so no release of the function runs.
   if (replay_due_ms().value_or(UINT64_MAX) > now_ms_ || effects_.is_paused())
     return;
+  if (const auto* guard = handler_guard::current(); guard != nullptr && guard->replay_refusal() != nullptr)
+    return stop(*guard->replay_refusal());
   auto replayed = replay_run(flow_, call_.key.value(), store_, now_ms_, replay_purpose::turn);
   if (replayed.how == replay_result::ending::thrown)
     handle_exception(replayed);

@@ -10,6 +10,7 @@
 #include "runtime/messages/execution_messages.hpp"
 #include "runtime/messages/feed_messages.hpp"
 #include "runtime/messages/local_messages.hpp"
+#include "runtime/messages/program_messages.hpp"
 #include "runtime/shards/keyspace_messages.hpp"
 #include "runtime/shards/replica_messages.hpp"
 #include "runtime/shards/shard_view.hpp"
@@ -89,6 +90,8 @@ CAF_ADD_TYPE_ID(quorate_shards, (quorate::disk_measured))
 CAF_ADD_TYPE_ID(quorate_shards, (quorate::courier_replies))
 CAF_ADD_TYPE_ID(quorate_shards, (quorate::batch_executed))
 CAF_ADD_TYPE_ID(quorate_shards, (quorate::lag_status))
+CAF_ADD_TYPE_ID(quorate_shards, (quorate::wire::ResultExchange))
+CAF_ADD_TYPE_ID(quorate_shards, (quorate::program_request))
 CAF_END_TYPE_ID_BLOCK(quorate_shards)
 
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::founded)
@@ -124,6 +127,7 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::planner_replies)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::courier_replies)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::batch_executed)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::lag_status)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::program_request)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::keyspace_requests)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::keyspace_subscribe)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::keyspace_credit)

@@ -95,7 +95,8 @@ node_host::node_host(caf::actor_system& system, node_host_setup setup)
     : environment_(std::make_shared<shell_environment>()), board_(std::make_shared<status_board>()),
       actors_(std::make_shared<live_actors>()), streams_(std::make_shared<keyspace_streams>()),
       vital_(setup.fatal), system_(system), threads_(setup.threads), replies_(setup.replies),
-      has_shards_(setup.shards != nullptr), aside_(std::make_shared<aside_count>()) {
+      has_shards_(setup.shards != nullptr), aside_(std::make_shared<aside_count>()),
+      program_(setup.node.program) {
   own_ = {cluster_hash(setup.node.cluster),
           group_id{0},
           epoch_id{0},
@@ -267,6 +268,14 @@ void node_host::step_aside(std::chrono::milliseconds within) {
     }
   std::unique_lock lock{aside_->mutex};
   aside_->changed.wait_for(lock, within, [&] { return aside_->replicas >= asked; });
+}
+
+void node_host::repair_programs(const program_request& request) {
+  if (request.what == program_request::kind::resume && program_.crashes)
+    program_.crashes->forget_queries();
+  for (const auto& [address, handle] : environment_->links->own().handles())
+    if (address.role == role_kind::replica)
+      caf::anon_send(caf::actor_cast<actor_of<replica>>(handle), own_, request);
 }
 
 void node_host::stop() {

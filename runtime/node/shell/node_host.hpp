@@ -95,6 +95,9 @@ public:
   [[nodiscard]] shard_board& idle_shard_board() { return *shard_board_; }
   /// Hands an operator's wishes to the node's replica. From any thread.
   void change(std::vector<change_request> requests);
+  /// Hands an administrator's request to all replicas of this node. From any thread.
+  void repair_programs(const program_request& request);
+  [[nodiscard]] const program_settings& program() const { return program_; }
   /// Another balancing policy from now on, for what this node's clients send. Fails with errc::not_founded
   /// before there is a cluster. From any thread.
   [[nodiscard]] status change_policy(balancers::chosen_policy chosen);
@@ -159,6 +162,7 @@ private:
   struct aside_count;
   std::shared_ptr<aside_count> aside_;
   std::shared_ptr<pool_host> pools_;
+  program_settings program_;
 };
 
 }  // namespace quorate

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "quorate/test_cluster.hpp"
 
+#include "actors/execution_scope.hpp"
+#include "actors/handler_guard.hpp"
 #include "actors/storage_failure.hpp"
 #include "actors/terminate_scope.hpp"
 #include "actors/wording.hpp"
@@ -8,6 +10,7 @@
 #include "runtime/framework/pools/instances/pool_host.hpp"
 #include "runtime/machines/actor_machine.hpp"
 #include "runtime/members/member_features.hpp"
+#include "runtime/observe/program_figures.hpp"
 #include "tests/harness/caf/deterministic_system.hpp"
 #include "tests/harness/caf/replica_comparison.hpp"
 
@@ -38,6 +41,24 @@ auto of_all_groups(std::set<std::string> keyspaces, std::uint64_t seed, Inspect 
   return all;
 }
 
+/// From `crash_in_handler` until its exception has reached the node.
+thread_local bool is_crashing_on_purpose = false;
+
+program_figures programs_of(const local_cluster& cluster, node_id node) {
+  return program_figures::of(0, nullptr, cluster.figures(node).replica, cluster.shard_figures(node));
+}
+
+bool has_caught_up(const local_cluster& cluster, node_id node) {
+  const auto own = cluster.figures(node).replica;
+  const auto shards = cluster.shard_figures(node);
+  if (!own.epoch || own.catching_up ||
+      (shards.view && shards.replicas.size() < shards.view->map->held_by(node).size()))
+    return false;
+  return std::ranges::all_of(shards.replicas, [](const auto& one) {
+    return one.second.replica.epoch && !one.second.replica.catching_up;
+  });
+}
+
 void print_test_warning(const std::string& text) {
   std::fprintf(stderr, "quorate: warning: %s\n", printable(text).c_str());
 }
@@ -64,11 +85,13 @@ struct detail::simulation_owner::parts {
       const auto reports_divergence =
           level == severity::error && (line.find("state diverged") != std::string::npos ||
                                        line.find("states differ") != std::string::npos);
-      if (reports_divergence && failure.empty())
+      if (reports_divergence && failure.empty() && !repairs_replicas)
         failure = divergence_text(std::string{role} + ": " + line);
     };
     options.fatal = [this](node_id node, const std::string& why) {
-      if (failure.empty())
+      if (std::exchange(is_crashing_on_purpose, false))
+        crashed.insert(node);
+      if (failure.empty() && !crashed.contains(node))
         failure =
             "node " + std::to_string(node.value) + " failed with seed " + std::to_string(seed) + ": " + why;
     };
@@ -114,6 +137,9 @@ struct detail::simulation_owner::parts {
   int uncaught_before = std::uncaught_exceptions();
   std::string actor_names;  ///< in parentheses, after a space
   bool has_later_release = false;
+  bool repairs_replicas = false;
+  std::uint64_t releases = 0;  ///< of `roll_out`
+  std::set<node_id> crashed;   ///< by `crash_in_handler`, and not started again yet
   std::set<caf::actor_id> links;
   duration skipped{};
   std::map<node_id, duration> clock_offsets;
@@ -157,6 +183,7 @@ test_cluster::test_cluster(std::in_place_t, const cluster_program& program, cons
                                            options.balancer_options, options.sync_options}),
       response_time_max_(2 * options.handles.timeout + std::chrono::seconds{30}) {
   terminate_scope::install_handler();
+  parts_->repairs_replicas = options.repairs_replicas;
   std::vector<std::string> names;
   names.reserve(program.actors.size());
   for (const auto& actor : program.actors)
@@ -168,7 +195,8 @@ test_cluster::test_cluster(std::in_place_t, const cluster_program& program, cons
 
 void test_cluster::compare_replicas(bool may_throw) {
   // The test has been told of a failure already.
-  if (!parts_->failure.empty() || std::uncaught_exceptions() > parts_->uncaught_before)
+  if (!parts_->failure.empty() || parts_->repairs_replicas ||
+      std::uncaught_exceptions() > parts_->uncaught_before)
     return;
   disconnect();
   auto difference = testing::differing_replicas(local_nodes());
@@ -203,7 +231,70 @@ void test_cluster::stop(int node) {
         run_until([&] { return host->pools()->is_drained(); }, host->pools()->drain_time_max()));
   // Its last messages are on their way.
   run_for(std::chrono::milliseconds{1});
-  crash(node);
+  stop_cleanly(node);
+}
+
+void test_cluster::roll_out(const std::vector<replicated_actor>& actors,
+                            const std::function<void()>& after_step) {
+  const auto release = ++parts_->releases;
+  parts_->has_later_release = true;
+  for (auto node = 1; node <= node_count(); ++node) {
+    set_program(node, actors, release);
+    stop(node);
+    restart(node);
+    if (!run_until([&] { return has_caught_up(local_nodes(), id_of(node)); }))
+      throw std::runtime_error{"node " + std::to_string(node) + " has not caught up with seed " +
+                               std::to_string(parts_->seed) + "; check that all nodes run"};
+    after_step();
+  }
+}
+
+void test_cluster::crash_in_handler() {
+  is_crashing_on_purpose = true;
+  handler_guard::mark_crash();
+  // Like a failed read, it ends the node even if the handler catches the exception.
+  execution_scope::note_storage_failure();
+  throw storage_failure{};
+}
+
+void test_cluster::restart_crashed_nodes() {
+  while (!parts_->crashed.empty()) {
+    const auto node = *parts_->crashed.begin();
+    crash(static_cast<int>(node.value));
+    parts_->drain();
+    parts_->crashed.erase(node);
+    restart(static_cast<int>(node.value));
+  }
+}
+
+std::vector<handler_fault> test_cluster::handler_faults() {
+  // The nodes report at this interval.
+  run_for(node_timings{}.applied_every);
+  std::vector<handler_fault> faults;
+  const auto add = [&faults](const auto& calls, bool has_crashed) {
+    for (const auto& call : calls)
+      if (const handler_fault fault{has_crashed, call.actor(), call.message(), call.key()};
+          std::ranges::count(faults, fault) == 0)
+        faults.push_back(fault);
+  };
+  for (const auto node : local_nodes().nodes())
+    for (const auto& group : programs_of(local_nodes(), node).groups) {
+      add(group.status->state->suspensions(), true);
+      add(group.status->state->disputes(), false);
+    }
+  return faults;
+}
+
+void test_cluster::resume_handlers() {
+  for (const auto deadline = parts_->scheduler.passed() + std::chrono::seconds{30};
+       !handler_faults().empty();) {
+    if (parts_->scheduler.passed() > deadline)
+      throw std::runtime_error{"the handlers cannot be resumed with seed " + std::to_string(parts_->seed) +
+                               "; check that each group has a majority"};
+    for (const auto node : local_nodes().nodes())
+      if (const auto host = local_nodes().host_of(node))
+        host->repair_programs({program_request::kind::resume});
+  }
 }
 
 int test_cluster::node_of(const std::string& singleton) {
@@ -306,11 +397,16 @@ void test_cluster::run_for(std::chrono::nanoseconds time) {
 
 bool test_cluster::run_until(const std::function<bool()>& done, std::chrono::nanoseconds time_max) {
   const auto contained = parts_->contain_failures();
-  const auto reached =
-      parts_->scheduler.run_until([&] { return !parts_->failure.empty() || done(); }, time_max);
-  if (!parts_->failure.empty())
-    throw std::runtime_error{parts_->failure};
-  return reached;
+  const auto began = parts_->scheduler.passed();
+  for (;; restart_crashed_nodes()) {
+    const auto reached = parts_->scheduler.run_until(
+        [&] { return !parts_->failure.empty() || !parts_->crashed.empty() || done(); },
+        std::max<duration>(time_max - (parts_->scheduler.passed() - began), {}));
+    if (!parts_->failure.empty())
+      throw std::runtime_error{parts_->failure};
+    if (parts_->crashed.empty())
+      return reached;
+  }
 }
 
 void test_cluster::run_until_idle(std::chrono::nanoseconds time_max) {

@@ -59,6 +59,9 @@ metric_facts full() {
   for (const auto lag : {3'000, 7'000})
     f.actors.groups.push_back(
         {.keyspace = "shop", .timers = 2, .consumers = {{"orders", "\xff", actor_figures::age{lag}}}});
+  f.programs.groups.push_back(
+      {"", 0, nullptr,
+       std::make_shared<program_status>(program_status{std::make_shared<wire::ProgramState>()})});
   f.pools.hosted = {{"billing", {.is_singleton = true, .leases = 1}},
                     {"renderer", {.running = 4, .load = 3}}};
   f.pools.routed["renderer"].results = {{errc::ok, 5}, {errc::no_instance, 2}};

@@ -32,7 +32,8 @@ const std::string every_key = R"(cluster {
   replace_after = 90s, replace_empty = true, access = "users", insecure = true
   allowed-origins = ["https://app.example.com"]
   timeouts { request = 6s, heartbeat = 50ms, suspect = 2s, rules = 3s, replace-empty = 40s, split-after = 70s,
-             split-interval = 80s }
+             split-interval = 80s, handler = 9s }
+  program-id = "r1", program-settings = "fee", confirm-results = true
   tls { ca = "ca", certificate = "cert", key = "key", clients = false, crl = "crl", users-ca = "users",
         users-ca-admin = true, require-client-certificate = false }
   audit { writes = true, reads = true }
@@ -58,8 +59,8 @@ auto fields_of(const node_spec& x) {
 }
 
 auto fields_of(const spec_timeouts& x) {
-  const auto& [a, b, c, d, e, f, g, h] = x;
-  return std::tuple{a, b, c, d, e, f, g, h};
+  const auto& [a, b, c, d, e, f, g, h, i] = x;
+  return std::tuple{a, b, c, d, e, f, g, h, i};
 }
 
 auto fields_of(const spec_limits& x) {
@@ -80,15 +81,24 @@ auto fields_of(const spec_observe& x) {
 auto fields_of(const cluster_spec& x) {
   const auto& [name, protocol, balancer, sync, machine, nodes, protocol_options, named, balancer_options,
                sync_options, timeouts, limits, tls, users, insecure, audit, observe, warnings, keyspaces,
-               etcd, node_pattern, replace_empty, pools, allowed_origins] = x;
+               etcd, node_pattern, replace_empty, pools, allowed_origins, program_id, program_settings,
+               confirm_results] = x;
   const auto& [writes, reads] = audit;
   const auto& [progress] = etcd;
-  return std::tuple_cat(
-      std::tuple{name,  protocol,         balancer,     sync,     machine,      protocol_options,
-                 named, balancer_options, sync_options, users,    insecure,     writes,
-                 reads, warnings,         keyspaces,    progress, node_pattern, replace_empty,
-                 pools, allowed_origins},
-      fields_of(nodes.back()), fields_of(timeouts), fields_of(limits), fields_of(tls), fields_of(observe));
+  return std::tuple_cat(std::tuple{name,           protocol,
+                                   balancer,       sync,
+                                   machine,        protocol_options,
+                                   named,          balancer_options,
+                                   sync_options,   users,
+                                   insecure,       writes,
+                                   reads,          warnings,
+                                   keyspaces,      progress,
+                                   node_pattern,   replace_empty,
+                                   pools,          allowed_origins,
+                                   program_id,     program_settings,
+                                   confirm_results},
+                        fields_of(nodes.back()), fields_of(timeouts), fields_of(limits), fields_of(tls),
+                        fields_of(observe));
 }
 
 /// The positions in `fields_of` at which the specs are equal, or at which they differ.

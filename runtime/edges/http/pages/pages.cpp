@@ -81,6 +81,13 @@ constexpr std::array<std::string_view, 8> run_list_parameters{"status", "prefix"
                                                               "from",   "consistency", "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 4> end_run_parameters{"key", "reason", "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 4> retry_run_parameters{"key", "resend", "timeout_ms", "wait"};
+constexpr std::array<std::string_view, 1> winner_parameters{"node"};
+
+/// It acts on this node alone, and does not need the log.
+constexpr http_page program_admin_page(std::string_view path, std::span<const std::string_view> parameters,
+                                       handler* handle) {
+  return {{post}, path, at_once, parameters, handle, nullptr, nullptr, nullptr, page_right::admin};
+}
 
 constexpr http_page actor_admin_page(http_method method, std::string_view path,
                                      std::span<const std::string_view> parameters, handler* handle) {
@@ -258,6 +265,11 @@ constexpr auto table = std::to_array<http_page>({
     {{get}, "/leases/{name}", read, lease_parameters, get_leases, one_lease_answer},
     {{put}, "/leases/{name}", write, append_parameters, renew_lease, lease_answer},
     {{del}, "/leases/{name}", write, append_parameters, delete_lease, revoked_answer},
+    {{get}, "/programs", at_once, {}, get_programs, nullptr, nullptr, nullptr, page_right::observe},
+    program_admin_page("/programs/abort", {}, abort_slow_calls),
+    program_admin_page("/programs/force", {}, force_results),
+    program_admin_page("/programs/resume", {}, resume_handlers),
+    program_admin_page("/programs/winner", winner_parameters, name_dispute_winner),
     {{get}, "/actors", at_once, {}, get_actors, nullptr, nullptr, nullptr, page_right::known},
     {{get}, "/actors/status", at_once, {}, get_actor_status, nullptr, nullptr, nullptr, page_right::observe},
     actor_admin_page(get, "/actors/backlog", lease_parameters, get_actor_backlog),

@@ -123,6 +123,11 @@ handler resume_actors;
 /// Returns the response if the node has no actors with timers, messages and events, or lacks `actor`, which may be null.
 [[nodiscard]] std::optional<http_answer> refuse_without_effects(const edge_backend& node,
                                                                 const std::string* actor);
+handler get_programs;
+handler abort_slow_calls;
+handler force_results;
+handler resume_handlers;
+handler name_dispute_winner;
 handler get_workflows;
 handler post_run;
 /// `page_request::name` is "WORKFLOW/SIGNAL".

@@ -13,6 +13,11 @@ public:
   explicit overlay_store(std::shared_ptr<const store_view> base)
       : top_(std::make_shared<layer>(std::move(base))) {}
 
+  /// Forgets all writes, and lies on `base` from now on. With null it holds no view, and must not be used until the next call.
+  void rebase(std::shared_ptr<const store_view> base) {
+    top_ = base ? std::make_shared<layer>(std::move(base)) : nullptr;
+  }
+
   [[nodiscard]] std::optional<std::string> get(std::string_view key) const override {
     return top_->rows.get(key);
   }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "runtime/recovery/overlay_store.hpp"
+#include "runtime/state/overlay_store.hpp"
 
 namespace quorate {
 

@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/messages/program_messages.hpp"
+
+#include "actors/message_text.hpp"
+
+#include <algorithm>
+
+namespace quorate {
+
+bool programs_differ(const wire::ProgramState& programs) {
+  return std::ranges::any_of(programs.announcements(),
+                             [&](const auto& one) { return one.program() != programs.program(); });
+}
+
+bool agrees_on_results(const wire::ProgramState& programs) {
+  return !programs.disputes().empty() || programs_differ(programs) ||
+         std::ranges::any_of(programs.announcements(), &wire::ProgramAnnouncement::confirms);
+}
+
+QUORATE_TEXT_OF(program_request, std::to_string(static_cast<int>(m.what)))
+
+}  // namespace quorate

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// What operators learn of a group's programs and handlers, and what they can ask for.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "actors/crash_notes.hpp"
+#include "actors/traffic.hpp"
+#include "runtime/messages/programs.pb.h"
+
+#include <chrono>
+
+namespace quorate {
+
+template <>
+inline constexpr role_kind destination_of<wire::ResultExchange> = role_kind::replica;
+
+/// Null until a member has announced its program.
+using shared_programs = std::shared_ptr<const wire::ProgramState>;
+
+/// Whether a majority must agree on the result of each batch before anyone applies it. That holds while the members' programs
+/// differ, while a dispute is listed, and if a member asks for it.
+[[nodiscard]] bool agrees_on_results(const wire::ProgramState& programs);
+[[nodiscard]] bool programs_differ(const wire::ProgramState& programs);
+
+/// A part of replica_stats.
+struct program_status {
+  shared_programs state;                ///< not null
+  std::chrono::seconds waited{};        ///< for the result of the next batch; 0 below 2 s
+  std::vector<node_id> waits_for = {};  ///< silent members without which that result needs an administrator
+  std::optional<noted_call> slow_call = {};
+  std::chrono::seconds slow_for{};
+  bool is_undecided = false;  ///< the members' states differ, and it is unknown which one holds
+};
+
+/// Any thread -> replica: an administrator's request. It bypasses the log, which may be stuck. There is no response.
+struct program_request {
+  static constexpr std::string_view name = "program_request";
+  enum class kind : std::uint8_t {
+    abort,   ///< count a call that has been running for a second as crashed, and end the node
+    force,   ///< let a majority decide on the waiting batches
+    resume,  ///< end the suspensions, and clear the disputes
+    winner,  ///< in an undecided dispute, the state of `node` holds
+  };
+  kind what = kind::resume;
+  std::string node = {};
+};
+QUORATE_LOCAL_MESSAGE(program_request, replica)
+
+}  // namespace quorate

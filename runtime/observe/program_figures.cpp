@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/observe/program_figures.hpp"
+
+#include "runtime/encoding/base64.hpp"
+#include "runtime/encoding/utf8.hpp"
+#include "runtime/observe/hexadecimal.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+
+namespace quorate {
+
+namespace {
+
+nlohmann::ordered_json call_json(const std::string& actor, const std::string& message, const std::string& key,
+                                 bool with_key) {
+  nlohmann::ordered_json call{{"actor", actor}, {"message", message}};
+  if (with_key && encoding::is_well_formed_utf8(key))
+    call["key"] = key;
+  else if (with_key)
+    call["key_base64"] = encoding::to_base64(key);
+  return call;
+}
+
+template <class Calls>
+nlohmann::ordered_json calls_json(const Calls& calls, bool with_keys) {
+  auto list = nlohmann::ordered_json::array();
+  for (const auto& one : calls) {
+    list.push_back(call_json(one.actor(), one.message(), one.key(), with_keys));
+    list.back()["index"] = one.index();
+  }
+  return list;
+}
+
+nlohmann::ordered_json program_group_json(const program_figures::group& group, bool with_keys) {
+  const auto& status = *group.status;
+  const auto& announcements = status.state->announcements();
+  auto members = nlohmann::ordered_json::array();
+  auto waits_for = nlohmann::ordered_json::array();
+  for (const auto& member : group.epoch->members()) {
+    const auto announced = std::ranges::find(announcements, member.id(), &wire::ProgramAnnouncement::node);
+    members.push_back(
+        {{"name", member.name()},
+         {"program", announced != announcements.end() ? hexadecimal(announced->program()) : ""}});
+    if (std::ranges::count(status.waits_for, node_id{member.id()}) > 0)
+      waits_for.push_back(member.name());
+  }
+  nlohmann::ordered_json entry{{"keyspace", group.keyspace},
+                               {"shard", group.shard},
+                               {"program", hexadecimal(status.state->program())},
+                               {"members", std::move(members)},
+                               {"programs_differ", programs_differ(*status.state)},
+                               {"confirms_results", agrees_on_results(*status.state)},
+                               {"suspensions", calls_json(status.state->suspensions(), with_keys)},
+                               {"disputes", calls_json(status.state->disputes(), with_keys)},
+                               {"undecided", status.is_undecided},
+                               {"waited_s", status.waited.count()},
+                               {"waits_for", std::move(waits_for)}};
+  if (const auto& call = status.slow_call) {
+    entry["slow_call"] = call_json(call->actor, call->message, call->key, with_keys);
+    entry["slow_call"]["running_s"] = status.slow_for.count();
+  }
+  return entry;
+}
+
+}  // namespace
+
+program_figures program_figures::of(std::uint64_t program, const crash_notes* crashes,
+                                    const replica_stats& cluster, const shard_board::contents& shards) {
+  program_figures figures{program};
+  const auto add = [&figures](const std::string& keyspace, std::uint32_t shard,
+                              const replica_stats& replica) {
+    // The children of a split shard have its suspensions.
+    if (replica.programs && replica.epoch && !replica.epoch->ended())
+      figures.groups.push_back({keyspace, shard, replica.epoch, replica.programs});
+  };
+  add({}, 0, cluster);
+  for (const auto& [id, local] : shards.replicas)
+    add(local.keyspace, local.shard, local.replica);
+  if (crashes != nullptr)
+    figures.queries = crashes->crashes();
+  std::erase_if(figures.queries, [](const noted_call& call) { return !call.is_query; });
+  return figures;
+}
+
+std::string program_page(const program_figures& figures, bool with_keys) {
+  nlohmann::ordered_json page{{"program", hexadecimal(figures.program)},
+                              {"groups", nlohmann::ordered_json::array()},
+                              {"queries", nlohmann::ordered_json::array()}};
+  for (const auto& group : figures.groups)
+    page["groups"].push_back(program_group_json(group, with_keys));
+  for (const auto& call : figures.queries)
+    page["queries"].push_back(call_json(call.actor, call.message, call.key, with_keys));
+  return page.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+}
+
+}  // namespace quorate

@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/replica/hang_watch.hpp"
+
+#include "actors/fatal_storage_error.hpp"
+#include "actors/handler_guard.hpp"
+
+namespace quorate {
+
+void hang_watch::tick(duration batch_running_for, duration interval) {
+  auto call =
+      program_.crashes && batch_running_for >= interval ? program_.crashes->running(group_) : std::nullopt;
+  running_for_ = call && call_ && call->is(*call_) ? running_for_ + interval : duration{};
+  call_ = std::move(call);
+  if (program_.handler_timeout > duration{} && running_for_ >= program_.handler_timeout)
+    abort("has exceeded cluster.timeouts.handler");
+}
+
+std::optional<noted_call> hang_watch::slow_call() const {
+  return running_for_ >= std::chrono::seconds{1} ? call_ : std::nullopt;
+}
+
+void hang_watch::abort(std::string_view cause) const {
+  const auto slow = slow_call();
+  const auto current = slow ? program_.crashes->running(group_) : std::nullopt;
+  if (!slow || !current || !current->is(*slow) || !program_.crashes->mark_running(group_))
+    return;
+  fatal_storage_error(describe_call(slow->actor, slow->message, slow->key) + " " + std::string{cause} +
+                      ", at index " + std::to_string(slow->index.value) + " of group " +
+                      std::to_string(group_.value) + "; start this node again, and the call is refused");
+}
+
+}  // namespace quorate

@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Notices a call of user code that does not return.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "runtime/messages/program_messages.hpp"
+#include "runtime/replica/program_settings.hpp"
+
+namespace quorate {
+
+/// A thread cannot be stopped safely, so aborting a call ends the node. Its next start treats the call as one that has crashed.
+class hang_watch {
+public:
+  hang_watch(program_settings program, group_id group) : program_(std::move(program)), group_(group) {}
+
+  /// Call it every `interval`. It aborts a call that exceeds the timeout.
+  void tick(duration batch_running_for, duration interval);
+  /// Does nothing unless a call has been running for a second.
+  void abort(std::string_view cause) const;
+
+  /// The call that has been running for a second or more.
+  [[nodiscard]] std::optional<noted_call> slow_call() const;
+  [[nodiscard]] duration running_for() const { return running_for_; }
+
+private:
+  program_settings program_;
+  group_id group_;
+  std::optional<noted_call> call_;
+  duration running_for_{};  ///< counted in ticks, so that a freeze of the process blames no handler
+};
+
+}  // namespace quorate

@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Keeps a group's replicas equal when its handlers differ, crash or are not deterministic.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "runtime/replica/batch_trial.hpp"
+#include "runtime/replica/confirmation_gate.hpp"
+#include "runtime/replica/hang_watch.hpp"
+#include "runtime/replica/replica_view.hpp"
+#include "runtime/replica/result_agreement.hpp"
+#include "runtime/replica/result_archive.hpp"
+
+namespace quorate {
+
+/// A part of the replica. It is idle until a member has announced its program.
+/// Invariant: a batch with user code is executed directly only if all members have announced the group's program, this node has it,
+/// and the batch has not crashed it. Otherwise the replica follows a record. So the store never holds a result that is still open.
+/// Source: docs/internals/programs.md.
+class program_duties {
+public:
+  explicit program_duties(const replica_setup& setup);
+
+  void recover(const journal_view& saved) { agreement_.votes().recover(saved); }
+  /// At the start, and after a snapshot has replaced the state.
+  void begin(const replica_view& group, effects& o);
+  /// Null while this part is idle.
+  [[nodiscard]] const shared_programs& programs() const { return programs_; }
+
+  // --- execution
+  /// Tells on which batches a repair may run this node's handlers, after a snapshot at this index.
+  [[nodiscard]] quarantine::replay_filter repair_filter(log_index snapshot);
+  /// What to do with the next batch. `follow` without a record means to execute it. \pre no batch is running
+  [[nodiscard]] result_agreement::advice next_step(const placed_batch& batch, const replica_view& group,
+                                                   effects& o);
+  /// Returns the work of a trial, which `finish_trial` follows.
+  [[nodiscard]] std::function<void()> begin_trial(std::vector<placed_batch> batches,
+                                                  const replica_view& group);
+  void finish_trial(const replica_view& group, effects& o);
+  /// After each batch, with its record. `was_followed`: see executor::take_record.
+  void executed(payload record, bool was_followed, log_index log_first, const replica_view& group,
+                effects& o);
+
+  // --- messages
+  /// Takes all kinds but CONFIRM and DIGESTS. The log begins at `log_first`.
+  void on(node_id from, const wire::ResultExchange& msg, log_index log_first, const replica_view& group,
+          effects& o);
+  void take_rows(journal_rows rows, log_index log_first, const replica_view& group, effects& o);
+  /// The node is about to stop, so another member should lead.
+  void step_aside(const replica_view& group, effects& o);
+  [[nodiscard]] confirmation_gate& gate() { return gate_; }
+
+  // --- upkeep
+  /// `backlog_end`: see batch_backlog. `is_disputed`: the members' states differ.
+  void tick(log_index log_first, log_index backlog_end, bool is_disputed, const replica_view& group,
+            effects& o);
+  /// Frees the memory of a shard that is about to sleep.
+  void rest(log_index log_first, const replica_view& group, effects& o);
+  /// Returns a wire::ProgramCommand if this member's announcement is missing, and has not just been proposed.
+  [[nodiscard]] std::optional<payload> take_announcement(const replica_view& group, time_point now);
+  [[nodiscard]] bool lacks_announcement(const replica_view& group) const;
+  /// Whether the group still counts this member's last program. A rolling restart must wait for that.
+  [[nodiscard]] bool has_outdated_announcement(const replica_view& group) const;
+
+  /// Takes the step of a move or a split that is due, if any, and returns it once a majority has confirmed the handlers' results
+  /// up to now. A dispute is decided from its first batch, which a new member or a child would lack.
+  [[nodiscard]] std::optional<wire::Change> step_once_confirmed(std::optional<wire::Change> due,
+                                                                log_index confirmed, time_point now);
+
+  // --- administrators
+  void abort_slow_call() const { hangs_.abort("was aborted by an administrator"); }
+  void force(log_index backlog_end, const replica_view& group, effects& o);
+  /// Null while this part is idle.
+  [[nodiscard]] std::shared_ptr<const program_status> status(bool is_undecided, const replica_view& group,
+                                                             time_point now);
+
+private:
+  struct held_step {
+    wire::Change change;
+    log_index awaits;
+    time_point until;
+  };
+
+  [[nodiscard]] result_agreement::situation situation(const replica_view& group) const;
+  void serve(const result_archive::request& asked, log_index log_first, const replica_view& group,
+             effects& o);
+  void respond(const result_archive::response& found, log_index log_first, const replica_view& group,
+               effects& o) const;
+  /// The first batch whose record another node may still ask for.
+  [[nodiscard]] log_index records_needed_from(const replica_view& group, time_point now) const;
+
+  program_settings own_;
+  group_id group_;
+  bool has_user_code_;
+  shared_programs programs_;
+  bool is_direct_ = true;  ///< `programs_` lets this node execute batches by itself
+  bool is_stopping_ = false;
+  std::optional<log_index> last_repair_snapshot_;
+
+  result_agreement agreement_;
+  std::optional<result_key> waiting_;        ///< the next batch, once it is known to need a record
+  std::optional<std::uint64_t> confirming_;  ///< the output of the batch that follows a majority's result
+  std::shared_ptr<batch_trial> trial_;       ///< a running trial may outlive the replica
+  result_archive archive_;
+  time_point records_wanted_until_{};
+  confirmation_gate gate_;
+  hang_watch hangs_;
+  log_index executed_alone_below_;  ///< the end of the last batch whose result may differ between members
+  std::optional<held_step> held_step_;
+
+  time_point announce_at_{};
+  duration announce_pause_{};
+  std::shared_ptr<const program_status> quiet_status_;
+};
+
+}  // namespace quorate

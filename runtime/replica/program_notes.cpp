@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/replica/program_notes.hpp"
+
+#include "actors/handler_guard.hpp"
+#include "runtime/replica/program_state.hpp"
+
+#include <algorithm>
+
+namespace quorate {
+
+void note_program_changes(const wire::ProgramState& before, const wire::ProgramState& after, effects& o) {
+  const auto note_new = [&o](const auto& earlier, const auto& now, std::string_view what) {
+    for (const auto& call : now)
+      if (std::ranges::none_of(earlier, [&](const auto& one) { return is_same_call(one, call); }))
+        o.note(severity::error, describe_call(call.actor(), call.message(), call.key()) + " at index " +
+                                    std::to_string(call.index()) + std::string{what} +
+                                    "; see quorate program status");
+  };
+  note_new(before.suspensions(), after.suspensions(), " has crashed or hung, and is suspended");
+  note_new(before.disputes(), after.disputes(), " has had different results on different nodes");
+  if (after.program() != before.program())
+    o.note(severity::info, "a majority runs another program, whose handlers compute the results from now on");
+  if (programs_differ(after) != programs_differ(before))
+    o.note(severity::info, programs_differ(after)
+                               ? "the members run different programs, so a majority confirms each result"
+                               : "all members run the same program");
+}
+
+}  // namespace quorate

@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The log's lines about a group's programs.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "actors/outbox.hpp"
+#include "runtime/messages/program_messages.hpp"
+
+namespace quorate {
+
+/// Logs new suspensions and disputes, a new program of the group, and the start and end of differing programs.
+void note_program_changes(const wire::ProgramState& before, const wire::ProgramState& after, effects& o);
+
+}  // namespace quorate

@@ -1,0 +1,143 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// How a replica carries out what program_duties and dispute_duties decide.
+#include "runtime/replica/dispute_duties.hpp"
+#include "runtime/replica/program_duties.hpp"
+#include "runtime/replica/replica.hpp"
+
+#include <algorithm>
+
+namespace quorate {
+
+bool replica::has_programs() const {
+  return programs_ && programs_->programs();
+}
+
+std::optional<payload> replica::await_result(const placed_batch& entry, out& o) {
+  using enum result_agreement::advice::kind;
+  if (!has_programs())
+    return payload{};
+  auto advice = programs_->next_step(entry, group(), o);
+  while (advice.what == try_out) {
+    auto trial = programs_->begin_trial(backlog_.leading(batch_trial::batches_max, batch_trial::commands_max),
+                                        group());
+    if (setup_.threads) {
+      if (shard_)
+        resting_.observe_state(group(), o.node_now());
+      state_.start_trial(std::move(trial), roster_.record, o.now());
+      probe_for_reads(o);
+      return std::nullopt;
+    }
+    trial();
+    programs_->finish_trial(group(), o);
+    advice = programs_->next_step(entry, group(), o);
+  }
+  if (advice.what == follow)
+    return std::move(advice.record);
+  if (advice.what == snapshot)
+    ask_for_snapshot(o);
+  if (advice.again_at != time_point::max())
+    o.set_timer(replica_timers::await_result, std::max<duration>(advice.again_at - o.now(), 1ms));
+  return std::nullopt;
+}
+
+void replica::ask_for_snapshot(out& o) {
+  auto ahead = peers_.ahead_of(next());
+  if (ahead.empty() || o.now() < snapshot_wanted_at_)
+    return;
+  snapshot_wanted_at_ = o.now() + 1s;
+  const auto until = peers_.applied(ahead.front());
+  auto burdens = peers_.burdens(ahead, o.now());
+  o.send_now(setup_.self,
+             catch_up{next(), std::move(ahead), until, std::move(burdens), true, 0, peers_.alive(o.now())});
+}
+
+void replica::on(node_id from, const wire::ResultExchange& msg, out& o) {
+  if (!programs_)
+    return;
+  if (msg.kind() == wire::ResultExchange::CONFIRM) {
+    divergence_.heard_chain(from, log_index{msg.next()}, msg.hash());
+    return compare_states(o);
+  }
+  if (msg.kind() == wire::ResultExchange::DIGESTS) {
+    disputes_->heard(from, msg, group(), o);
+    return serve_programs(o);
+  }
+  programs_->on(from, msg, log_.entries().first(), group(), o);
+  run_backlog(o);
+}
+
+void replica::on(node_id, const program_request& msg, out& o) {
+  if (!has_programs())
+    return;
+  const auto& programs = *programs_->programs();
+  switch (msg.what) {
+  case program_request::kind::abort:
+    return programs_->abort_slow_call();
+  case program_request::kind::force:
+    programs_->force(backlog_.end(), group(), o);
+    return run_backlog(o);
+  case program_request::kind::resume:
+    if (group().takes_commands() && !(programs.suspensions().empty() && programs.disputes().empty())) {
+      wire::ProgramCommand command;
+      command.set_clear_below(next().value);
+      propose_own(command_kind::program, payload{command.SerializeAsString()}, o);
+    }
+    return;
+  case program_request::kind::winner:
+    if (const auto named = std::ranges::find(roster_.members, msg.node, &member::name);
+        named != roster_.members.end())
+      disputes_->name_winner(named->id, o.now());
+    return serve_programs(o);
+  }
+}
+
+void replica::serve_programs(out& o) {
+  if (!programs_)
+    return;
+  if (programs_->lacks_announcement(group()) || programs_->gate().holds_messages() ||
+      disputes_->needs_log(o.now()))
+    keep_awake(shard_sleep::work::shared, o);
+  if (auto announcement = programs_->take_announcement(group(), o.now()))
+    propose_own(command_kind::program, std::move(*announcement), o);
+  if (!has_programs())
+    return;
+  if (auto dispute = disputes_->take_command(*programs_->programs(), o.now()))
+    propose_own(command_kind::program, std::move(*dispute), o);
+  if (const auto lost = disputes_->lost_to(setup_.self); lost && !quarantine_.active())
+    enter_quarantine(lost->second.next(), o);
+}
+
+void replica::tick_programs(out& o) {
+  if (!programs_)
+    return;
+  programs_->tick(log_.entries().first(), backlog_.end(), disputes_->is_open(), group(), o);
+  disputes_->tick(group(), o);
+  serve_programs(o);
+}
+
+void replica::answer_once_confirmed(std::vector<outcome>& results, out& o) {
+  std::vector<outcome> receipts;
+  for (const auto position : state_.idle().receipts())
+    receipts.push_back(std::exchange(results[position], {}));
+  // If they are given up, their courier sends the messages again.
+  auto told = intake_.waiting().take(std::move(receipts));
+  if (!told.clients.list.empty())
+    programs_->gate().send(setup_.self, box::of(std::move(told.clients)), {}, o);
+  for (auto& [edge, list] : told.edges)
+    programs_->gate().send(edge, box::of(std::move(list)), {}, o);
+}
+
+void replica::request_repair(out& o) {
+  if (disputes_ && disputes_->needs_log(o.now()))
+    return;
+  auto request = quarantine_.request_snapshot(next(), peers_, o.now());
+  if (!request)
+    return;
+  // Another loser of the dispute may not know that yet.
+  if (const auto lost = disputes_ ? disputes_->lost_to(setup_.self) : std::nullopt;
+      lost && std::ranges::count(request->ahead, lost->first) > 0)
+    request->ahead = {lost->first};
+  o.send_now(setup_.self, std::move(*request));
+}
+
+}  // namespace quorate

@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Keeps the results of executed batches for the replicas that cannot execute them.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "actors/role_limits.hpp"
+#include "runtime/messages/program_messages.hpp"
+#include "runtime/replica/replay_check.hpp"
+
+#include <deque>
+
+namespace quorate {
+
+/// The records of the last moments are in memory. They go to the journal only if a node may still need them, so a group whose
+/// members are all up writes none.
+/// Durability: none is needed. Without a record, a replica tries its own handlers against the digest, and then takes a snapshot.
+class result_archive {
+public:
+  /// The journal takes at most `journal_bytes_max` of these records at a time.
+  result_archive(const role_limits& memory, std::uint64_t journal_bytes_max);
+
+  /// `is_saved`: the batch's row has the record already.
+  void add(replay_check::saved_result result, bool is_saved, time_point now);
+  /// Drops the records that are older than `before`, or exceed the memory, and saves those from `needed_from` on. The log
+  /// begins at `first`.
+  void expire(time_point before, log_index needed_from, log_index first, effects& o);
+  [[nodiscard]] bool is_full() const { return bytes_ > share_.of(bytes_max_); }
+  [[nodiscard]] bool has_older(time_point time) const {
+    return !recent_.empty() && recent_.front().added_at < time;
+  }
+  void clear();
+
+  struct request {
+    node_id peer;
+    wire::ResultExchange::Kind kind = wire::ResultExchange::APPLIED;  ///< of the response
+    log_index from;
+  };
+  struct response {
+    request to;
+    std::vector<replay_check::saved_result> results;
+  };
+  /// Responds from memory, or reads the journal for `take_rows`. A request at or beyond `next` waits for `take_due`.
+  [[nodiscard]] std::optional<response> serve(const request& asked, log_index next, effects& o);
+  /// The waiting requests below `next`.
+  [[nodiscard]] std::vector<request> take_due(log_index next);
+  [[nodiscard]] static bool is_own_read(token id);
+  [[nodiscard]] std::optional<response> take_rows(journal_rows rows);
+
+private:
+  struct entry {
+    replay_check::saved_result result;
+    bool is_saved = false;
+    time_point added_at;
+  };
+
+  [[nodiscard]] std::deque<entry>::const_iterator first_from(log_index index) const;
+
+  memory_share share_;
+  std::size_t bytes_max_;
+  std::uint64_t journal_bytes_max_;
+  std::deque<entry> recent_;
+  std::size_t bytes_ = 0;
+  std::deque<std::pair<log_index, std::size_t>> saved_;  ///< by `expire`, with their sizes
+  std::uint64_t saved_bytes_ = 0;
+  std::map<node_id, request> waiting_;
+  std::map<token, request> reading_;
+};
+
+}  // namespace quorate

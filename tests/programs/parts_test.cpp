@@ -1,0 +1,195 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Crash notes, records, the inquiry and the gate, each by itself.
+#include "runtime/messages/local_messages.hpp"
+#include "runtime/replica/batch_guard.hpp"
+#include "runtime/replica/confirmation_gate.hpp"
+#include "runtime/replica/dispute_inquiry.hpp"
+
+#include <doctest/doctest.h>
+
+namespace quorate::testing::program_parts {
+
+namespace {
+
+/// The memory of a node's notes, across its processes.
+class noted_node {
+public:
+  noted_node() { start(); }
+
+  /// Runs `work` in a slot, and starts a new process on what that has left while it was still in use.
+  template <class Work>
+  void die_in(bool is_query, Work work) {
+    const auto live = memory_;
+    crash_notes::slot slot{&*notes, group_id{7}, log_index{9}, is_query};
+    work(slot);
+    memory_.reset(new crash_notes::word[crash_notes::word_count]);
+    for (std::size_t i = 0; i < crash_notes::word_count; ++i)
+      memory_.get()[i] = live.get()[i].load();
+    start();
+  }
+  void start(std::uint64_t program = 1) { notes.emplace(memory_, program); }
+
+  std::optional<crash_notes> notes;
+
+private:
+  std::shared_ptr<crash_notes::word[]> memory_{new crash_notes::word[crash_notes::word_count]};
+};
+
+constexpr guarded_call deposit{"bank", "Deposit", "ada", 5};
+
+wire::ResultExchange digests(std::initializer_list<std::uint64_t> outputs) {
+  wire::ResultExchange msg;
+  std::uint64_t input = 1;
+  for (const auto output : outputs) {
+    auto& result = *msg.add_results();
+    result.set_index(static_cast<std::uint64_t>(msg.results_size() - 1));
+    result.set_input(std::exchange(input, output));
+    result.set_output(output);
+  }
+  return msg;
+}
+
+std::optional<node_id> winner_for(std::uint32_t self, const std::vector<wire::ResultExchange>& reports) {
+  dispute_inquiry inquiry{node_id{self}, log_index{0}};
+  for (std::uint32_t i = 0; i < reports.size(); ++i)
+    inquiry.heard(node_id{i + 1}, reports[i], {node_id{1}, node_id{2}, node_id{3}});
+  return inquiry.winner();
+}
+
+}  // namespace
+
+TEST_CASE("a call has crashed after one fatal signal, or after two deaths") {
+  noted_node node;
+  const auto inside = [](crash_notes::slot& slot) { slot.enter_handler(deposit); };
+  node.die_in(false, inside);
+  CHECK(node.notes->crashes().empty());
+  SUBCASE("a second death") {
+    node.die_in(false, inside);
+  }
+  SUBCASE("a signal, after which the note stays") {
+    node.die_in(false, [](crash_notes::slot& slot) {
+      slot.enter_handler(deposit);
+      slot.mark_crash();
+      slot.enter_handler({"bank", "Other", "", 6});
+    });
+  }
+  node.start();
+  REQUIRE(node.notes->crashes().size() == 1);
+  CHECK(node.notes->crashes()[0].is(deposit));
+  CHECK(node.notes->has_crash(group_id{7}, log_index{9}));
+  node.notes->forget(group_id{7}, log_index{9});
+  CHECK(node.notes->has_crash(group_id{7}, log_index{9}));
+  node.notes->forget(group_id{7}, log_index{10});
+  node.start();
+  CHECK(node.notes->crashes().empty());
+}
+
+TEST_CASE("a death outside a call, a death in a query, and a crash of another program blame nothing") {
+  noted_node node;
+  for (auto round = 0; round < 3; ++round) {
+    node.die_in(false, [](crash_notes::slot& slot) {
+      slot.enter_machine(1);
+      slot.leave_machine();
+      slot.mark_crash();
+    });
+    node.die_in(true, [](crash_notes::slot& slot) { slot.enter_handler(deposit); });
+  }
+  CHECK(node.notes->crashes().empty());
+  node.die_in(false, [](crash_notes::slot& slot) {
+    slot.enter_handler({"bank", std::string(300, 'm'), std::string(4'000, 'k'), 5});
+    slot.mark_crash();
+  });
+  CHECK(node.notes->crashes().at(0).is({"bank", std::string(300, 'm'), std::string(4'000, 'k'), 5}));
+  node.start(2);
+  CHECK(node.notes->crashes().empty());
+}
+
+TEST_CASE("a query that has crashed is refused for its key, and after three keys for all") {
+  noted_node node;
+  for (const auto* key : {"ada", "bob", "cy"}) {
+    CHECK(!query_guard{*node.notes, "request"}.enter({"bank", "Get", "dan"}));
+    node.die_in(true, [key](crash_notes::slot& slot) {
+      slot.enter_handler({"bank", "Get", key});
+      slot.mark_crash();
+    });
+    CHECK(query_guard{*node.notes, "request"}.enter({"bank", "Get", key}));
+  }
+  CHECK(query_guard{*node.notes, "request"}.enter({"bank", "Get", "dan"}));
+  CHECK(!query_guard{*node.notes, "request"}.enter({"bank", "List", "ada"}));
+  node.notes->forget_queries();
+  CHECK(!query_guard{*node.notes, "request"}.enter({"bank", "Get", "ada"}));
+}
+
+TEST_CASE("a record is read back, and one that is cut within an entry is refused") {
+  record_writer writer{SIZE_MAX, 0};
+  store_batch writes;
+  writes.put("mkey", "value");
+  writes.erase_range("ma", "mb");
+  writer.add_denial(3, true, "no");
+  writer.add_results({{{{errc::not_founded, "body", "shown", true}, true}}, 1});
+  writer.add_writes(writes.ops());
+  const auto bytes = writer.finish();
+  const auto record = batch_record::parse(bytes.view());
+  REQUIRE(record);
+  CHECK(record.value().denial_of(3, true) == "no");
+  CHECK(!record.value().denial_of(3, false));
+  CHECK(record.value().run.results.at(0).answer.shown == "shown");
+  CHECK(record.value().run.thrown == 1);
+  CHECK(record.value().writes.ops().at(1).value == "mb");
+  auto readable = 0;
+  for (std::size_t size = 0; size < bytes.size(); ++size)
+    readable += batch_record::parse(bytes.view().substr(0, size)) ? 1 : 0;
+  CHECK(readable == 4);  // at the start of each entry
+}
+
+TEST_CASE("a record cannot write outside the state machine's rows, and a large one is given up") {
+  store_batch writes;
+  writes.put("u", std::string(100, 'x'));
+  record_writer writer{SIZE_MAX, 0};
+  writer.add_writes(writes.ops());
+  CHECK(!batch_record::parse(writer.finish().view()));
+  record_writer small{50, 0};
+  small.add_writes(writes.ops());
+  CHECK(small.finish().empty());
+}
+
+TEST_CASE(
+    "the first member wins a dispute only at the first differing batch, and only if all have reported") {
+  CHECK(winner_for(2, {digests({5, 6}), digests({5, 7}), digests({5, 8})}) == node_id{1});
+  CHECK(winner_for(1, {digests({5, 6}), digests({5, 7}), digests({5, 8})}) == node_id{1});
+  CHECK(!winner_for(2, {digests({5, 6}), digests({5, 7})}));
+  CHECK(!winner_for(2, {digests({5, 6}), digests({5, 7}), digests({5})}));
+  // Two members have agreed on the first batch, and may have sent its messages.
+  const std::vector later{digests({4, 6}), digests({5, 7}), digests({5, 8})};
+  CHECK(winner_for(1, later) == node_id{2});
+  CHECK(winner_for(3, later) == node_id{2});
+}
+
+TEST_CASE("the gate holds messages until their state is confirmed, and keeps their order") {
+  confirmation_gate gate;
+  outbox<> o;
+  const auto sent = [&o] {
+    std::string numbers;
+    for (const auto& e : std::exchange(o.list(), {}))
+      numbers += std::to_string(std::get<send_effect>(e).message.get<replica_load>()->waiting);
+    return numbers;
+  };
+  const auto send = [&](std::uint64_t number) {
+    gate.send(node_id{1}, box::of(replica_load{number}), box::of(replica_load{9}), o);
+  };
+  send(1);
+  CHECK(sent() == "1");
+  gate.require(log_index{5});
+  send(2);
+  gate.require(log_index{8});
+  send(3);
+  gate.confirm(log_index{4}, o);
+  CHECK(sent().empty());
+  gate.confirm(log_index{7}, o);
+  CHECK(sent() == "2");
+  gate.give_up_before(time_point::max(), o);
+  CHECK(sent() == "9");
+  CHECK(!gate.is_open());
+}
+
+}  // namespace quorate::testing::program_parts
