@@ -5,6 +5,7 @@ import {html, useEffect, useState} from "./preact-htm.js";
 import {Failed, Table} from "./controls.js";
 import {duration, millis, number} from "./format.js";
 import {ask} from "./node.js";
+import {ProgramFaults} from "./programs.js";
 
 /**
  * @typedef {{name: string, keyspace?: string, commands: number, queries: number, rejections: number,
@@ -13,7 +14,8 @@ import {ask} from "./node.js";
  *            timer_overdue_ms: number, time_ahead_ms: number, oldest_messages: {actor: string, age_ms: number}[],
  *            consumers: {actor: string, name: string, lag_ms: number}[]}} Group
  * @typedef {{keyspace: string, message: string, remedy: string}} KeyspaceFault
- * @typedef {{at: number, actors: Actor[], groups: Group[], keyspace_faults?: KeyspaceFault[]}} Sample
+ * @typedef {{at: number, actors: Actor[], groups: Group[], keyspace_faults?: KeyspaceFault[],
+ *            programs: import("./programs.js").Programs}} Sample
  */
 
 const pollMs = 1000;
@@ -90,7 +92,8 @@ export function ActorTables({first, last}) {
     return html`<section>
       <h2>No actors</h2>
       <p class="dim">This node's program has no replicated actors.</p>
-    </section>`;
+    </section>
+    <${ProgramFaults} programs=${last.programs} />`;
   const keyspaces = [...new Set(last.groups.map(group => group.keyspace))].sort();
   /** @param {string} name */
   const groupsOf = name => last.groups.filter(group => group.keyspace === name);
@@ -103,6 +106,7 @@ export function ActorTables({first, last}) {
         ${last.actors.map(actor => actorRow(actor, first, last))}
       <//>
     </section>
+    <${ProgramFaults} programs=${last.programs} />
     <section>
       <h2>Backlog</h2>
       <${Table} look="actors" head=${["Keyspace", ...backlog]} none="No timer, message or event yet.">
@@ -125,7 +129,9 @@ export function Actors() {
       try {
         if (!document.hidden) {
           const status = await ask("/actors/status", {timeout: 3 * pollMs});
-          kept = [...kept, {...status, at: performance.now()}].slice(-samplesKept);
+          const at = performance.now();
+          const programs = await ask("/programs", {timeout: 3 * pollMs});
+          kept = [...kept, {...status, programs, at}].slice(-samplesKept);
           if (shown) setState({samples: kept, problem: ""});
         }
       } catch (error) {

@@ -270,6 +270,27 @@ groups:
     annotations:
       summary: "A message or event of the actor {{ $labels.actor }} has waited for {{ $value | humanizeDuration }}."
       runbook: docs/operations/monitoring.md#quorateactorsdelayed
+  - alert: QuorateHandlerFault
+    expr: max by (cluster) (quorate_handler_suspensions + quorate_handler_disputes) > 0
+    for: 1m
+    labels: {severity: warning}
+    annotations:
+      summary: "A handler in {{ $labels.cluster }} has crashed, or is not deterministic."
+      runbook: docs/operations/monitoring.md#quoratehandlerfault
+  - alert: QuorateHandlerStuck
+    expr: max by (cluster) (quorate_handler_running_seconds + quorate_handler_result_wait_seconds) > 30
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: "A group of {{ $labels.cluster }} has waited for a handler's result for {{ $value | humanizeDuration }}."
+      runbook: docs/operations/monitoring.md#quoratehandlerstuck
+  - alert: QuorateProgramsDiffer
+    expr: max by (cluster) (quorate_program_groups_differing) > 0
+    for: 1h
+    labels: {severity: warning}
+    annotations:
+      summary: "The nodes of {{ $labels.cluster }} have run different programs for an hour."
+      runbook: docs/operations/monitoring.md#quorateprogramsdiffer
 
   # Pools and singletons
   - alert: QuoratePoolDown

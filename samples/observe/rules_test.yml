@@ -331,6 +331,34 @@ tests:
     - exp_labels: {severity: warning, cluster: demo, actor: orders}
       exp_annotations: {summary: "A message or event of the actor orders has waited for 10m 0s.", runbook: docs/operations/monitoring.md#quorateactorsdelayed}
 
+- name: a rollout that stays unfinished, and a handler that hangs until it is aborted
+  interval: 1m
+  input_series:
+  - {series: 'quorate_program_groups_differing{cluster="demo",instance="n1"}', values: '4x90'}
+  - {series: 'quorate_handler_running_seconds{cluster="demo",instance="n1"}', values: '0x9 60+60x4 0x75'}
+  - {series: 'quorate_handler_result_wait_seconds{cluster="demo",instance="n1"}', values: '0x90'}
+  - {series: 'quorate_handler_suspensions{cluster="demo",instance="n1"}', values: '0x14 1x75'}
+  - {series: 'quorate_handler_disputes{cluster="demo",instance="n1"}', values: '0x90'}
+  alert_rule_test:
+  - {eval_time: 9m, alertname: QuorateHandlerStuck, exp_alerts: []}
+  - {eval_time: 13m, alertname: QuorateHandlerFault, exp_alerts: []}
+  - {eval_time: 50m, alertname: QuorateProgramsDiffer, exp_alerts: []}
+  - eval_time: 13m
+    alertname: QuorateHandlerStuck
+    exp_alerts:
+    - exp_labels: {severity: critical, cluster: demo}
+      exp_annotations: {summary: "A group of demo has waited for a handler's result for 4m 0s.", runbook: docs/operations/monitoring.md#quoratehandlerstuck}
+  - eval_time: 20m
+    alertname: QuorateHandlerFault
+    exp_alerts:
+    - exp_labels: {severity: warning, cluster: demo}
+      exp_annotations: {summary: "A handler in demo has crashed, or is not deterministic.", runbook: docs/operations/monitoring.md#quoratehandlerfault}
+  - eval_time: 70m
+    alertname: QuorateProgramsDiffer
+    exp_alerts:
+    - exp_labels: {severity: warning, cluster: demo}
+      exp_annotations: {summary: "The nodes of demo have run different programs for an hour.", runbook: docs/operations/monitoring.md#quorateprogramsdiffer}
+
 - name: a singleton that moves, and then stops
   interval: 1m
   input_series:

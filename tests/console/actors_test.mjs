@@ -29,6 +29,25 @@ function sample(seconds, consumer) {
     actors: [actor("orders", 1200), actor("stock", 0)],
     groups: [group(90_000), group(5)],
     keyspace_faults: [{keyspace: "sales", message: "the keyspace sales does not exist", remedy: "Create it."}],
+    programs: {
+      program: "b2",
+      queries: [],
+      groups: [
+        {
+          keyspace: "shop",
+          shard: 1,
+          members: [
+            {name: "n1", program: "b2"},
+            {name: "n2", program: "a1"},
+          ],
+          programs_differ: true,
+          suspensions: [{actor: "orders", message: "Place", key: consumer}],
+          disputes: [],
+          undecided: false,
+          waits_for: [],
+        },
+      ],
+    },
   };
 }
 
@@ -54,6 +73,11 @@ export async function checkActorTables({page, check, expect, has, noFaults, atta
   });
   await check("a keyspace that cannot run its actors is named", async () => {
     expect(await has("[data-keyspace-fault=sales]", "does not exist. Create it."), "the warning is missing");
+  });
+  await check("differing programs and a suspended call are named", async () => {
+    expect(await has("[data-programs]", "n1 runs b2, n2 runs a1"), "the programs are missing");
+    const fault = await cells("[data-handler-fault]");
+    expect(fault === `suspended after a crash|orders|Place|${attack}`, `the fault is ${fault}`);
   });
   await check("a consumer's name stays text", async () => {
     expect(await has("[data-consumer]", attack), "the name is missing");
