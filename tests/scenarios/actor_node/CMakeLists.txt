@@ -8,3 +8,7 @@ quorate_proto(fragile_sources "${CMAKE_CURRENT_SOURCE_DIR}/fragile.proto")
 add_executable(fragile_node fragile.cpp ${fragile_sources})
 target_link_libraries(fragile_node PRIVATE quorate::quorate quorate::program)
 quorate_compile_quickly(fragile_node)
+
+add_executable(fragile_checkout fragile_checkout.cpp)
+target_link_libraries(fragile_checkout PRIVATE quorate::quorate quorate::program)
+quorate_compile_quickly(fragile_checkout)

@@ -1,0 +1,162 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Handlers that crash, hang or differ on real nodes, and what administrators see and do. The program is actor_node/fragile.cpp."""
+import contextlib
+import http.client
+import json
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+
+from actor_safety_test import PLAIN, PROGRAM, SHARDED, add, call, create_keyspace, send_to_dying_node, total
+from cluster import Cluster, wait_until
+from openapi_contract import DOCUMENT, read_checked
+from supervisor import Supervisor
+
+SUSPENDED = 'message "fragile.{}" of the actor "ledger" with the key "all" has crashed or hung'
+
+
+def reached(request):
+    """The response of a node that may be restarting."""
+    def attempt():
+        with contextlib.suppress(OSError, http.client.HTTPException):
+            return (response := request()).status < 500 and response
+    return wait_until("a response", attempt)
+
+
+class FaultCase(unittest.TestCase):
+    def open(self, size=3, settings="", tls=False, **environment):
+        self.cluster = self.enterContext(Cluster(size, settings=settings, tls=tls))
+        self.supervisor = self.enterContext(Supervisor(self.cluster, program=PROGRAM, **environment))
+        self.node = self.cluster.nodes[0]
+        create_keyspace(self.node, size)
+        for scope in PLAIN, SHARDED:
+            add(self.node, scope, 5)
+
+    def cli(self, *arguments, code=0):
+        result = self.cluster.cli("--timeout=60s", *arguments)
+        self.assertEqual(result.returncode, code, result)
+        return (result.stdout + result.stderr).decode()
+
+    def findings(self, check):
+        result = self.cluster.cli("program", "status", "--json")
+        found = json.loads(result.stdout)["findings"] if result.returncode == 0 else []
+        return [one["message"] for one in found if one["check"] == check]
+
+    def await_finding(self, check):
+        return wait_until(check, lambda: self.findings(check))[0]
+
+    def await_restarts(self, count):
+        wait_until("the restarts", lambda: self.supervisor.restarts.total() >= count)
+
+    def check_refused(self, scope, message, **fields):
+        response = reached(lambda: call(self.node, scope, message, **fields))
+        self.assertEqual(response.status, 400, response.body)
+        self.assertIn(SUSPENDED.format(message), response.json()["message"])
+
+    def check_totals(self, scope, expected):
+        for node in self.cluster.nodes:
+            self.assertEqual(reached(lambda node=node: call(node, scope, "Total")).json(), expected)
+
+    def stall(self, scope):
+        with contextlib.suppress(OSError, http.client.HTTPException):
+            call(self.node, scope, "Stall", file=str(self.cluster.path / "never"))
+
+
+class Crashes(FaultCase):
+    def test_a_crashing_command_restarts_each_node_once_and_is_shown_everywhere(self):
+        self.open(tls=True)
+        for count, scope in enumerate((PLAIN, SHARDED), 1):
+            send_to_dying_node(self.node, scope, "Fail", "abort")
+            self.check_refused(scope, "Fail", how="abort")
+            self.check_totals(scope, 5)
+            self.assertEqual(self.supervisor.restarts, {"n1": count, "n2": count, "n3": count})
+        wait_until("the metric", lambda: self.node.gauge("handler_suspensions") == 2)
+        self.assertIn('with the key "all" has crashed or hung in group 0', self.cli("doctor", code=1))
+        with contextlib.closing(self.node.connect()) as connection:
+            connection.request("GET", "/programs")
+            page = read_checked(DOCUMENT["paths"]["/programs"]["get"], connection.getresponse())
+        self.assertEqual(page["groups"][0]["suspensions"][0]["key"], "all")
+
+        self.cluster.run_cert("user", "demo", "eve")
+        self.cli("user", "add", "eve", "--role=observer")
+        page = self.node.ok("GET", "/programs", identity="eve").json()
+        self.assertNotIn("key", page["groups"][0]["suspensions"][0])
+
+        self.assertEqual(self.cli("program", "resume").count("ended\t"), 2)
+        self.assertEqual(call(self.node, PLAIN, "Fail", how="none").status, 200)
+
+    def test_every_kind_of_crash_is_refused_also_in_an_embedded_node(self):
+        for how, mode in [("recursion", {}), ("abort", {"EMBEDDED": "1"})]:
+            with self.subTest(how=how, **mode):
+                self.open(1, **mode)
+                send_to_dying_node(self.node, SHARDED, "Fail", how)
+                self.check_refused(SHARDED, "Fail", how=how)
+                self.check_totals(SHARDED, 5)
+                self.doCleanups()
+
+    def test_a_crashing_query_is_suspended_on_its_node(self):
+        self.open(1)
+        send_to_dying_node(self.node, PLAIN, "Ask", "abort")
+        self.check_refused(PLAIN, "Ask", how="abort")
+        self.assertEqual(self.supervisor.restarts.total(), 1)
+        self.assertIn("is a query that has crashed n1", self.await_finding("suspension"))
+        self.cli("program", "resume")
+        self.assertEqual(call(self.node, PLAIN, "Ask", how="none").status, 200)
+
+    def test_a_refusal_without_a_lost_member_needs_an_administrator(self):
+        self.open()
+        self.supervisor.lose(self.cluster.nodes[2])
+        send_to_dying_node(self.node, PLAIN, "Fail", "abort")
+        self.assertIn("group 0 waits for n3", self.await_finding("unconfirmed_result"))
+        self.cli("program", "force")
+        self.check_refused(PLAIN, "Fail", how="abort")
+        add(self.node, PLAIN, 1)
+        # It crashes in the call as well, and then follows the others.
+        lost = self.cluster.nodes[2].start(program=PROGRAM)
+        self.assertNotEqual(lost.process.wait(60), 0)
+        self.assertEqual(total(lost.start(program=PROGRAM), PLAIN), 6)
+
+
+class Hangs(FaultCase):
+    def test_an_administrator_aborts_a_call(self):
+        self.open()
+        self.assertIn("No handler has been running", self.cli("program", "abort", code=3))
+        with ThreadPoolExecutor(1) as pool:
+            pool.submit(self.stall, PLAIN)
+            wait_until("the calls", lambda: len(self.findings("hanging_handler")) == 3)
+            self.assertGreater(self.node.gauge("handler_running_seconds"), 0)
+            self.cli("program", "abort")
+        self.check_refused(PLAIN, "Stall", file="/")
+        self.check_totals(PLAIN, 5)
+        self.assertEqual(self.supervisor.restarts.total(), 3)
+
+    def test_a_timeout_aborts_it(self):
+        self.open(1, settings="timeouts { handler = 2s }")
+        self.stall(SHARDED)
+        self.check_refused(SHARDED, "Stall", file="/")
+        self.assertIn("has exceeded cluster.timeouts.handler", self.node.log())
+        self.check_totals(SHARDED, 5)
+
+
+class Disputes(FaultCase):
+    def test_a_handler_that_is_not_deterministic_is_named_and_keeps_working(self):
+        self.open(RELEASE="random")
+        wait_until("the disputes", lambda: len(self.findings("dispute")) == 2)
+        self.assertIn('fragile.Add of the actor ledger with the key "all"', self.findings("dispute")[0])
+        for scope in PLAIN, SHARDED:
+            for node in self.cluster.nodes:
+                wait_until("the repair", lambda node=node, scope=scope: call(node, scope, "Total").status == 200)
+                add(node, scope, 1)
+            self.check_totals(scope, 8)
+        self.assertEqual(self.node.gauge("handler_disputes"), 2)
+
+    def test_an_administrator_names_the_winner_if_a_member_is_missing(self):
+        self.open()
+        self.supervisor.lose(self.cluster.nodes[2])
+        for node in self.cluster.nodes[:2]:
+            self.supervisor.replace(node, program=PROGRAM, RELEASE="random")
+        add(self.node, PLAIN, 1)
+        self.await_finding("undecided_dispute")
+        self.assertIn("must name a node", self.cli("program", "winner", "n9", code=1))
+        self.cli("program", "winner", "n2")
+        self.await_finding("dispute")
+        self.assertEqual(reached(lambda: call(self.node, PLAIN, "Add", amount=1)).json(), 7)
