@@ -40,7 +40,7 @@ set(whats compare failover client kv sync sync-costs length steady typed)
 set(programs compare failover client_load kv_load sync_load sync_costs length_load steady_load typed_load)
 # The programs that start whole clusters, through the script that people call.
 add_dependencies(failover http_load slow_reads)
-add_dependencies(typed_load streams_load effects_load orders_load checkout_load actor_node)
+add_dependencies(typed_load streams_load effects_load orders_load checkout_load actor_node fragile_node node_programs)
 foreach(what program IN ZIP_LISTS whats programs)
   add_dependencies(${program} node_runtime)
   add_test(NAME bench_${what}_smoke

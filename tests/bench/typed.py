@@ -10,6 +10,7 @@ import sys
 from pathlib import Path
 
 from quiet_streams import streams
+from releases import releases
 from tables import ROOT, Report, progress
 
 BUILD = Path(os.environ.get("QUORATE_BUILD", ROOT / "build/release")).resolve()
@@ -112,7 +113,7 @@ def steps(options: argparse.Namespace, report: Report) -> Rows:
 
 
 PARTS = {part.__name__: part for part in (handle, streams, messages, timers, wait, workers, busy, lateness)}
-PARTS |= {part.__name__: part for part in (checkout, steps)}
+PARTS |= {part.__name__: part for part in (checkout, steps, releases)}
 
 
 def main() -> int:
