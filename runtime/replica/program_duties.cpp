@@ -282,7 +282,7 @@ std::optional<wire::Change> program_duties::step_once_confirmed(std::optional<wi
   if (held_step_ && (now > held_step_->until ||
                      (due && due->SerializeAsString() != held_step_->change.SerializeAsString())))
     held_step_.reset();
-  if (due && due->kind() == wire::Change::CANCEL_SPLIT)
+  if (due && (due->kind() == wire::Change::CANCEL_SPLIT || due->kind() == wire::Change::END))
     return due;
   if (due)
     held_step_ = held_step{std::move(*due), held_step_ ? held_step_->awaits : executed_alone_below_,

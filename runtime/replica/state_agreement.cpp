@@ -96,6 +96,9 @@ state_agreement::verdict state_agreement::judge() {
   for (const auto& [node, told] : told_)
     for (const auto& [at, hash] : told)
       places.insert(at);
+  // A member that has become the only one hears of no other hash.
+  if (members_.size() == 1 && !own_.empty())
+    places.insert(own_.back().first);
   all_again_ = false;
   auto out = judge(places);
   out.strayed.merge(news.strayed);

@@ -77,4 +77,15 @@ TEST_CASE("divergence detector: a dispute is logged once, after two seconds") {
   CHECK(notes_at(9s).empty());
 }
 
+TEST_CASE(
+    "divergence detector: a member that becomes the only one confirms its state without another batch") {
+  fixture f;
+  static_cast<void>(f.local.judge(f.members, f.o));
+  REQUIRE(f.local.agreed() == log_index{});
+  f.members.resize(1);
+  f.local.set_members(ids_of(f.members));
+  static_cast<void>(f.local.judge(f.members, f.o));
+  CHECK(f.local.agreed() == checkpoint);
+}
+
 }  // namespace quorate::testing::divergence_detector_test

@@ -39,7 +39,7 @@ TEST_CASE("who differs from a majority at the same index is wrong, whoever it is
     std::uint64_t agreed;
   };
   for (const auto& r : std::vector<row>{
-           {1, {5}, "", 0},
+           {1, {5}, "", 8},
            {3, {5, 5, 0}, "", 8},
            {3, {5, 0, 6}, "nobody can know at 8 ", 0},
            {3, {5, 6, 6}, "differs at 8 ", 0},
