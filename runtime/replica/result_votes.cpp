@@ -162,6 +162,7 @@ result_votes::instance* result_votes::instance_of(const wire::BatchResult& resul
   return &one;
 }
 
+// NOLINTNEXTLINE(performance-unnecessary-value-param): it is moved into the map
 void result_votes::add_record(instance& to, std::uint64_t output, payload record) {
   const auto bytes = record.size();
   if (to.records.try_emplace(output, std::move(record)).second)

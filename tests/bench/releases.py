@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""The parts of typed.py that measure a changed release and a crashing command. The program is the scenarios' fragile_node."""
+"""The parts of typed.py that measure a changed release and a crashing command, with fragile_node."""
 import argparse
 import base64
 import contextlib
@@ -21,6 +21,7 @@ from actor_safety_test import PROGRAM, SHARDED, call, create_keyspace, send_to_d
 from cluster import Cluster, Node  # noqa: E402
 from supervisor import Supervisor  # noqa: E402
 
+ADD = SHARDED + "/actors/ledger/Add"
 CLIENTS = 4
 SUSPECT_SECONDS = 1
 VALUE_KIB = 128
@@ -40,7 +41,7 @@ def add_one(nodes: Iterator[Node]) -> int:
     headers = {"Idempotency-Key": uuid.uuid4().hex}
     while True:
         with contextlib.suppress(OSError, http.client.HTTPException):
-            response = next(nodes).request_once("POST", SHARDED + "/actors/ledger/Add", {"amount": 1}, headers)
+            response = next(nodes).request_once("POST", ADD, {"amount": 1}, headers)
             if response.status == 200:
                 return int(response.json())
         time.sleep(0.005)
@@ -119,7 +120,8 @@ def pause_seconds(protocol: str, victim: int, do_programs_differ: bool) -> float
 
 
 def releases(options: argparse.Namespace, report: Report) -> list[list[str]]:
-    rows = [row for size in ((1,) if options.smoke else (20, 200)) for row in roll_out(options.protocol, size, report)]
+    sizes = (1,) if options.smoke else (20, 200)
+    rows = [row for size in sizes for row in roll_out(options.protocol, size, report)]
     rounds = range(1 if options.smoke else 3)
     outages, starts = zip(*(crash_seconds(options.protocol) for _ in rounds))
     outage, start = statistics.median(outages), statistics.median(starts)

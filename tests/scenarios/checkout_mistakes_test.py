@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""The checkout sample under load goes through a changed release, a rollback, a crash, an endless loop and a clock."""
+"""The checkout sample under load: a changed release, a rollback, a crash, an endless loop and a clock."""
 import contextlib
 import http.client
 import itertools

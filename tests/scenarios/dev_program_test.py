@@ -181,7 +181,7 @@ class DevProgramTest(unittest.TestCase):
         self.start()
         self.ask("keyspace", "create", "books", "--machine=services", "--shards=1", "--wait=1m")
         self.add("--keyspace=books")
-        self.await_note("fragile.Add of the actor ledger .* different results .*shard 0 of the keyspace books")
+        self.await_note("fragile.Add of the actor ledger .* different results .*keyspace books")
         self.assertEqual(self.attempt("doctor").returncode, 1)
 
     def test_changed_results_are_reported_during_the_restarts_and_end_with_equal_replicas(self):

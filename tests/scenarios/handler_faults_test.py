@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Handlers that crash, hang or differ on real nodes, and what administrators see and do. The program is actor_node/fragile.cpp."""
+"""Handlers that crash, hang or differ on real nodes, and what administrators see and do."""
 import contextlib
 import http.client
 import json
@@ -144,7 +144,7 @@ class Disputes(FaultCase):
         self.assertIn('fragile.Add of the actor ledger with the key "all"', self.findings("dispute")[0])
         for scope in PLAIN, SHARDED:
             for node in self.cluster.nodes:
-                wait_until("the repair", lambda node=node, scope=scope: call(node, scope, "Total").status == 200)
+                total(node, scope)  # waits for its repair
                 add(node, scope, 1)
             self.check_totals(scope, 8)
         self.assertEqual(self.node.gauge("handler_disputes"), 2)
