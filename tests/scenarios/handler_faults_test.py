@@ -93,6 +93,22 @@ class Crashes(FaultCase):
                 self.check_totals(SHARDED, 5)
                 self.doCleanups()
 
+    def test_a_crashing_command_of_a_state_machine_is_refused(self):
+        self.open(CUSTOM_SERVICE="1")
+
+        def send(body):
+            return self.node.request_once("POST", "/command?service=64&key=k&wait=true", body)
+
+        self.assertEqual(send("+").body, b"k=1")
+        for _ in range(2):
+            refusal = reached(lambda: send("abort"))
+            self.assertIn("a request to the state machine", refusal.json()["message"].lower())
+        self.assertEqual(reached(lambda: send("+")).body, b"k=2")
+        # A machine gets several commands at once, so finding the faulty one may take a second crash.
+        self.assertEqual(len(self.supervisor.restarts), 3)
+        self.assertLessEqual(max(self.supervisor.restarts.values()), 2)
+        self.assertIn('with the key "k"', self.await_finding("suspension"))
+
     def test_a_crashing_query_is_suspended_on_its_node(self):
         self.open(1)
         send_to_dying_node(self.node, PLAIN, "Ask", "abort")

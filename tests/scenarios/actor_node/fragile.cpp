@@ -92,6 +92,15 @@ struct ledger {
   void on(const Clear&, quorate::state& state) const { state.map<int, std::string>("values").clear(); }
 };
 
+struct fragile_tally : quorate::testing::tally {
+  void apply(quorate::log_index index, std::span<const quorate::command_view> commands,
+             quorate::machine_state& state, std::vector<quorate::machine_answer>& answers) override {
+    tally::apply(index, commands, state, answers);
+    for (const auto& command : commands)
+      misbehave(std::string{command.body});
+  }
+};
+
 std::vector<quorate::replicated_actor> actors_of(const std::string& release) {
   std::vector<quorate::replicated_actor> actors{
       quorate::replicate<ledger, Add, Total, Fail, Ask, Await, Stall, Store, Clear>("ledger", {release})};
@@ -159,6 +168,6 @@ int main(int argc, char** argv) {
   parts.actors = std::move(actors);
   parts.pages = custom_routes();
   if (std::getenv("CUSTOM_SERVICE") != nullptr)
-    parts.services.push_back({64, "tally", [] { return std::make_unique<quorate::testing::tally>(); }});
+    parts.services.push_back({64, "tally", [] { return std::make_unique<fragile_tally>(); }});
   return quorate::run_process(argc, argv, std::move(parts));
 }
