@@ -175,6 +175,11 @@ int restore_keyspace(const invocation& args, const backup_manifest& backup,
                "resume --keyspace=" +
                args.text("name") + "; messages to actors outside " + backup.keyspace +
                " reach the live ones");
+  if (backup.machine == actor_keyspace_machine)
+    print_note("if the backup is of another cluster, its fences may refuse this one's singletons; erase them "
+               "with quorate pool "
+               "reset-fences SINGLETON --keyspace=" +
+               args.text("name"));
   if (lacking == 0)
     return done;
   print_note(

@@ -191,6 +191,7 @@ class ActorToolsTest(unittest.TestCase):
         self.assertEqual(self.cluster.cli("keyspace", "backup", "misc", "saved").returncode, 0)
         restored = self.cluster.cli("--timeout=60s", "keyspace", "restore", "copy", "saved")
         self.assertIn(b"quorate actor resume --keyspace=copy", restored.stderr)
+        self.assertIn(b"quorate pool reset-fences SINGLETON --keyspace=copy", restored.stderr)
         wait_until("the finding", lambda: "keyspace copy" in self.findings().get("actor_paused", ""))
         self.remind("ann", "/keyspaces/copy", amount=1)
         self.assertEqual(len(self.json_of("actor", "outbox", "--keyspace=copy")["outbox"]), 1)
