@@ -92,6 +92,7 @@ struct consumer_options {
   std::chrono::milliseconds handler_timeout = std::chrono::minutes{5};
   /// An event becomes a dead letter after this many attempts that failed, timed out or ended with their worker. Each is
   /// stored before it begins, which costs a write. 0: it is repeated for ever. Needs feature level 8.
+  /// A worker that passes on a handle's `not_executed` uses no attempt.
   std::uint32_t attempts_max = 0;
 };
 

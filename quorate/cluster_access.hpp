@@ -248,7 +248,7 @@ public:
                                                   const run_filter& filter);
 
   /// Makes `worker` handle the workflow's tasks of one type, as requests `(Task, event_info)` that return Result. An error
-  /// counts as one failure of the task; see also `reject_task`. Otherwise it is like `consume_async`.
+  /// other than `not_executed` counts as one failure of the task; see also `reject_task`. Otherwise it is like `consume_async`.
   template <class Flow, class Task, class Result = void, class Receiver>
   subscription serve_tasks(const std::string& name, const std::string& consumer, const Receiver& worker,
                            consumer_options options = {}) {

@@ -52,6 +52,7 @@ event_reader_setup reader_of(std::shared_ptr<backend> connection, const std::str
   setup.make_end = [](caf::actor_id id, const failure& why) {
     return caf::make_message(subscription_ended{id, detail::to_error(why)});
   };
+  setup.is_not_executed = [](const caf::error& error) { return error == request_error::not_executed; };
   return setup;
 }
 

@@ -10,7 +10,7 @@
 // - Basic types: bool, integers, float, double, std::string, and standard containers of these and of structs.
 //
 // The encoding depends neither on CAF type IDs nor on the platform. Do not use std::unordered_set, whose
-// order differs between processes. docs/guides/changing-a-program.md says how types may change.
+// order differs between processes. docs/guides/versions.md says how types may change.
 #pragma once
 
 #include "runtime/framework/replicated/codec/inspected_type.hpp"

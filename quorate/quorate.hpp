@@ -11,6 +11,7 @@
 #include "quorate/messages.hpp"
 #include "quorate/node.hpp"
 #include "quorate/pool.hpp"
+#include "quorate/pool_worker.hpp"
 #include "quorate/remote_cluster.hpp"
 #include "quorate/replicate.hpp"
 #include "quorate/state.hpp"

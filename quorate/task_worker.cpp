@@ -56,9 +56,9 @@ private:
     ++open_;
     worker_.request(this, worker_.receiver, task, [this, info, promise](const auto& encoded) {
       const auto error = encoded ? caf::error{} : encoded.error();
-      // The task is not at fault: its worker has gone, or has the wrong signature.
+      // The task is not at fault: its worker has gone, has the wrong signature, or could not pass it on.
       if (error == caf::sec::request_receiver_down || error == caf::sec::unexpected_message ||
-          error == caf::sec::unexpected_response)
+          error == caf::sec::unexpected_response || error == request_error::not_executed)
         return finish(*promise, error);
       report(workflow_request(workflow_, workflow_messages::task_done, info.key, answer_for(info, encoded)),
              promise);

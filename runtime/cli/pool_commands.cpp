@@ -2,6 +2,7 @@
 // The subcommands for pools and singletons.
 #include "runtime/cli/command.hpp"
 #include "runtime/cli/output.hpp"
+#include "runtime/cli/pool_diagnosis.hpp"
 #include "runtime/cli/split_following.hpp"
 #include "runtime/cli/verbs.hpp"
 
@@ -23,11 +24,14 @@ std::vector<std::string> pool_node_row(const nlohmann::json& pool, const nlohman
     return row;
   }
   row.insert(row.end(), {text_of(node, "name"),
-                         node.value("draining", false)              ? "draining"
-                         : is_singleton && !node.contains("token")  ? "standby"
-                         : number("running") >= number("instances") ? "running"
-                         : number("failures_in_a_row") > 0          ? "failing"
-                                                                    : "starting",
+                         node.value("draining", false)                                ? "draining"
+                         : node.value("stuck", false)                                 ? "stuck"
+                         : is_singleton && !node.contains("token")                    ? "standby"
+                         : node.value("hanging", false)                               ? "hanging"
+                         : node.value("failed_calls_in_a_row", 0) >= failed_calls_min ? "failing"
+                         : number("running") >= number("instances")                   ? "running"
+                         : number("failures_in_a_row") > 0                            ? "failing"
+                                                                                      : "starting",
                          std::to_string(number("running")) + "/" + std::to_string(number("instances")),
                          std::to_string(number("load")), std::to_string(number("completed")),
                          std::to_string(number("restarts"))});

@@ -34,12 +34,30 @@ void check_pool(const nlohmann::json& pool, std::vector<finding>& findings) {
     if (!node.value("reachable", false))
       findings.push_back({"pool_node", name, name + " is selected for " + subject + ", but is unreachable",
                           "Start it, or take it out with quorate member remove.", true});
+    else if (node.value("stuck", false))
+      findings.push_back(
+          {"pool_stuck", name,
+           name + " starts no further instance of " + subject +
+               ", because earlier ones are stuck in their handlers",
+           "Only a restart of " + name + " frees their threads. Give blocking calls a timeout."});
+    else if (node.value("hanging", false))
+      findings.push_back(
+          {"pool_failures", name,
+           "all instances of " + subject + " on " + name + " are busy with calls whose deadlines have passed",
+           "They are replaced after the pool's handler-timeout.", true});
     else if (const auto failures = node.value("failures_in_a_row", 0); failures > 1 && !has_moved)
       findings.push_back({"pool_failures", name,
                           "instances of " + subject + " have failed " + std::to_string(failures) +
                               " times in a row on " + name + "; the last one " +
                               text_of(node, "last_failure"),
                           "Correct the cause; the node keeps restarting them.", true});
+    else if (const auto calls = node.value("failed_calls_in_a_row", 0);
+             calls >= failed_calls_min && !has_moved)
+      findings.push_back(
+          {"pool_failures", name,
+           "the last " + std::to_string(calls) + " calls of " + subject + " on " + name + " have failed",
+           "Correct the cause, which their callers' errors name. A handler should reject a wrong call.",
+           true});
   }
 }
 

@@ -65,6 +65,8 @@ void client_pools::on(std::size_t node, const pool_results& msg, time_point now)
     auto open = take_open(entry);
     if (one.is_unordered)
       unordered_.insert(open.what.pool);
+    else if (one.code == errc::ok)
+      unordered_.erase(open.what.pool);  // a release may have made it a singleton
     if (one.is_returned) {
       nodes_[node].paused_until = now + pause_after_return;
       if (one.code == errc::invalid_command)

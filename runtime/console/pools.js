@@ -9,18 +9,23 @@ import {ask} from "./node.js";
 /**
  * @typedef {{name: string, reachable: boolean, draining: boolean, instances: number, running: number,
  *            concurrency: number, load: number, completed: number, restarts: number, failures_in_a_row: number,
- *            last_failure: string, token?: number}} Host
+ *            last_failure: string, failed_calls_in_a_row: number, hanging: boolean, stuck: boolean,
+ *            token?: number}} Host
  * @typedef {{name: string, singleton: boolean, balancer: string, waiting: number, nodes: Host[]}} Pool
  */
 
 const pollMs = 1000;
+const failedCallsMin = 5; // after which routers avoid a node
 const head = ["Node", "State", "#Instances", "#Load", "#Capacity", "#Completed", "#Restarts", "Last failure"];
 
 /** @type {(pool: Pool, host: Host) => string} */
 function stateOf(pool, host) {
   if (!host.reachable) return "unreachable";
   if (host.draining) return "draining";
+  if (host.stuck) return "stuck";
   if (pool.singleton && host.token === undefined) return "standby";
+  if (host.hanging) return "hanging";
+  if (host.failed_calls_in_a_row >= failedCallsMin) return "failing";
   if (host.running >= host.instances) return "running";
   return host.failures_in_a_row > 0 ? "failing" : "starting";
 }
@@ -31,7 +36,7 @@ function hostRow(pool, host) {
   const figures = [host.load, host.running * host.concurrency, host.completed, host.restarts];
   return html`<tr key=${host.name} data-host=${`${pool.name}/${host.name}`}>
     <th scope="row" class="left">${host.name}</th>
-    <td class=${["unreachable", "failing"].includes(state) ? "left warn" : "left"}>${state}</td>
+    <td class=${["unreachable", "failing", "hanging", "stuck"].includes(state) ? "left warn" : "left"}>${state}</td>
     <td>${host.reachable ? `${number(host.running)} of ${number(host.instances)}` : "–"}</td>
     ${figures.map(figure => html`<td>${host.reachable ? number(figure) : "–"}</td>`)}
     <td class="left">${host.last_failure || "–"}</td>

@@ -32,6 +32,8 @@ public:
   [[nodiscard]] virtual bool has_been_ready() const { return true; }
   /// Returns the check that GET /readyz?shards adds to the readiness checks.
   [[nodiscard]] virtual health_check shard_check() const { return {"shards"}; }
+  /// Returns its second check; nothing if the node runs no pool.
+  [[nodiscard]] virtual std::optional<health_check> pool_check() const { return std::nullopt; }
   /// Returns the metrics in Prometheus' text format.
   [[nodiscard]] virtual std::string metrics() const = 0;
   /// Like `metrics`, but the figures of the HTTP port are those of the last `sample`, and etcd's series are added.

@@ -87,15 +87,23 @@ struct instance_orders {
   };
   std::vector<change> changes;  ///< they come first
   std::vector<call> calls;
+
+  [[nodiscard]] bool empty() const { return changes.empty() && calls.empty(); }
 };
+
+/// As pool_wire::Pool::Stall.
+enum class stall_kind : std::uint8_t { none, slow, overdue };
 
 /// How a pool's instances on a node stand.
 struct instance_counts {
   std::uint32_t running = 0;
   std::uint32_t failures = 0;  ///< in this term
   std::uint32_t failures_in_a_row = 0;
-  bool is_closed = false;  ///< it takes no further calls
-  bool has_ended = false;  ///< all its instances have exited
+  std::uint32_t killed = 0;  ///< and not exited yet
+  stall_kind stall = stall_kind::none;
+  bool is_closed = false;     ///< it takes no further calls
+  bool has_given_up = false;  ///< a singleton cannot run here, and none of its instances is valid
+  bool has_ended = false;     ///< all its instances have exited
   std::string last_failure = {};
   friend bool operator==(const instance_counts&, const instance_counts&) = default;
 };

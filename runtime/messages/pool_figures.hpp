@@ -17,7 +17,8 @@ struct routed_pool_figures {
   std::uint64_t open = 0;     ///< sent to a node
   std::uint64_t repeats = 0;  ///< of idempotent calls
   std::map<errc, std::uint64_t> results;
-  duration time{};  ///< the sum over `results`
+  duration time{};            ///< the sum over `results`
+  bool runs_nowhere = false;  ///< known only while this node's first instance keeps failing to start
 };
 
 /// Of this node's instances.
@@ -30,6 +31,10 @@ struct hosted_pool_figures {
   std::uint64_t completed = 0;
   std::uint64_t restarts = 0;
   std::uint64_t leases = 0;  ///< acquired
+  bool is_starting =
+      false;  ///< no instance has run yet: of a pool since the node's start, of a singleton under this lease
+  bool has_failed_to_start = false;
+  bool is_start_overdue = false;  ///< it has been starting for `handler_timeout`
 };
 
 /// By the pools' names.

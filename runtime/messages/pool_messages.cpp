@@ -12,6 +12,8 @@ QUORATE_TEXT_OF(pool_submission, m.who.name + " " + std::to_string(m.calls.list.
 QUORATE_TEXT_OF(admitted_calls, std::to_string(m.calls.list.size() - m.refusals.size()))
 QUORATE_TEXT_OF(survey_pools, "")
 QUORATE_TEXT_OF(drain_pools, "")
+QUORATE_TEXT_OF(pool_start_failed, m.pool)
+QUORATE_TEXT_OF(client_backlog, m.is_full ? "full" : "")
 QUORATE_TEXT_OF(service_drains, m.is_done ? "done" : "")
 
 std::uint32_t onward_timeout_ms(duration left) {

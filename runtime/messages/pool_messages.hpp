@@ -83,6 +83,21 @@ struct service_drains {
 };
 QUORATE_LOCAL_MESSAGE(service_drains, pool_router)
 
+/// pool_service -> pool_router, which then finds out whether the pool runs anywhere.
+struct pool_start_failed {
+  static constexpr std::string_view name = "pool_start_failed";
+  std::string pool;
+};
+QUORATE_LOCAL_MESSAGE(pool_start_failed, pool_router)
+
+/// client_service -> pool_router. The client's waiting calls are held back while it has too much to read.
+struct client_backlog {
+  static constexpr std::string_view name = "client_backlog";
+  std::uint64_t client = 0;
+  bool is_full = false;
+};
+QUORATE_LOCAL_MESSAGE(client_backlog, pool_router)
+
 template <class Inspector>
 bool inspect(Inspector& f, pool_request& x) {
   return f.object(x).fields(f.field("id", x.id), f.field("timeout_ms", x.timeout_ms),

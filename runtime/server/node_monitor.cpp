@@ -9,6 +9,7 @@
 #include "runtime/observe/console_feed.hpp"
 #include "runtime/observe/health_checks.hpp"
 #include "runtime/observe/metrics_page.hpp"
+#include "runtime/observe/pool_readiness.hpp"
 #include "runtime/recovery/disk_shard_stores.hpp"
 #include "runtime/server/cluster_clock.hpp"
 #include "runtime/server/history_status.hpp"
@@ -191,6 +192,11 @@ std::vector<health_check> node_monitor::checks(bool alive) const {
 
 health_check node_monitor::shard_check() const {
   return shard_probe_.check(parts_.host->shard_view().get(), facts_.self);
+}
+
+std::optional<health_check> node_monitor::pool_check() const {
+  const auto pools = parts_.host->figures_of_pools();
+  return pools.hosted.empty() ? std::nullopt : std::optional{pool_readiness(pools)};
 }
 
 std::vector<health_check> node_monitor::readiness(const status_board::contents& board) const {

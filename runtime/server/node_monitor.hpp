@@ -90,6 +90,7 @@ public:
   [[nodiscard]] std::vector<health_check> checks(bool alive) const override;
   [[nodiscard]] bool has_been_ready() const override { return was_ready_ || completes_start(checks(false)); }
   [[nodiscard]] health_check shard_check() const override;
+  [[nodiscard]] std::optional<health_check> pool_check() const override;
   [[nodiscard]] cluster_status status_of_cluster() const override;
   [[nodiscard]] cluster_status executed_status() const override;
   [[nodiscard]] std::uint64_t state_bytes() const override;

@@ -106,6 +106,11 @@ class UnknownOutcome(Unreachable):
     """The write may have been executed, or may be later."""
 
 
+def _is_not_executed(failure: Exception) -> bool:
+    """A handler that passes on such an error uses no attempt."""
+    return isinstance(failure, Unreachable) and not isinstance(failure, UnknownOutcome)
+
+
 class _NodeLost(UnknownOutcome):
     """The node that had the call did not report its outcome."""
 
@@ -1649,6 +1654,8 @@ class _TaskHandler:
         except TaskRejected as rejection:
             report = self._without_result(event, "rejection", str(rejection))
         except Exception as failure:
+            if _is_not_executed(failure):
+                raise
             _log.exception("quorate: attempt %d of %s failed", event.attempt, event.id)
             report = self._without_result(event, "failure", f"{type(failure).__name__}: {failure}")
         try:
@@ -1848,18 +1855,19 @@ class _Worker:
             return None
 
     def _handle(self, handler: Callable[[Event], object], lane: _Lane, job: _Job, event: Event) -> None:
-        result, reason = None, None
+        result, reason, counts = None, None, True
         try:
             result = handler(event)
         except Exception as failure:
             reason = f"{type(failure).__name__}: {failure}".encode(errors="replace").decode()[:250]
-            fate = "set aside" if 0 < self.attempts_max <= job.attempts else "repeated"
+            counts = not _is_not_executed(failure)
+            fate = "set aside" if counts and 0 < self.attempts_max <= job.attempts else "repeated"
             _log.exception("quorate: the handler failed for the event %s, which will be %s", event.id, fate)
         if isinstance(result, Coroutine):
             result.close()
             raise TypeError("the handler is a coroutine: pass lambda event: asyncio.run(handler(event))")
         with self.mutex:
-            lane.end(job, reason)
+            lane.end(job, reason, counts)
             self.changed.notify()
 
     def is_stuck(self, lane: _Lane) -> bool:
@@ -1997,10 +2005,13 @@ class _Lane:
     def _is_unstored(self, job: _Job) -> bool:
         return self.worker.attempts_max > 0 and job.stored_attempts < job.attempts
 
-    def end(self, job: _Job, reason: str | None) -> None:
+    def end(self, job: _Job, reason: str | None, counts: bool = True) -> None:
         """Ends an attempt, which has failed if there is a reason."""
         now = _lease_clock()
         job.stuck_at, job.interrupted = math.inf, False
+        if not counts:
+            job.attempts -= 1
+            job.stored_attempts = min(job.stored_attempts, job.attempts)
         if reason is None:
             job.event, job.finished = None, True
         elif 0 < self.worker.attempts_max <= job.attempts:

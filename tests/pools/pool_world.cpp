@@ -3,6 +3,7 @@
 
 #include "balancers/registry.hpp"
 #include "runtime/framework/replicated/actor_request.hpp"
+#include "runtime/observe/pool_readiness.hpp"
 #include "runtime/shards/pool_members.hpp"
 
 namespace pools_test {
@@ -45,6 +46,7 @@ struct pool_world::process {
   std::uint64_t last_lease = 0;
   std::map<std::size_t, time_point> to_client_until;  ///< connections keep the order
   std::deque<box> from_clients;
+  pool_figures figures;
 
   [[nodiscard]] time_point clock(time_point real) const { return (real + clock_offset) * rate_percent / 100; }
   [[nodiscard]] duration lease() const { return setup->pools[singleton_pool].options.lease; }
@@ -68,6 +70,7 @@ struct pool_world::instance {
   std::uint64_t token = 0;
   bool is_wanted = true;
   bool has_exited = false;
+  time_point busy_until{};  ///< with the calls in its mailbox
 };
 
 struct pool_world::client {
@@ -198,7 +201,13 @@ void pool_world::boot(std::uint32_t node) {
         .handler_timeout = 3s,
         .lease = is_hostile() && chance(33) ? 2s : 5s},
        chosen}};
+  if (kind_ == scenario::hanging_node || kind_ == scenario::slow_starts)
+    one->setup->pools[0].options.handler_timeout = 5min;
+  if (kind_ == scenario::blocking_singleton)
+    one->setup->pools[singleton_pool].options.concurrency = 64;
   one->setup->link_bytes = simulated_link_bytes;
+  one->setup->show_routed = [weak](auto figures) { weak.lock()->figures.routed = std::move(figures); };
+  one->setup->show_hosted = [weak](auto figures) { weak.lock()->figures.hosted = std::move(figures); };
   one->setup->order = [this, weak](instance_orders orders) { take_orders(weak.lock(), std::move(orders)); };
   one->setup->drained = [this, weak] {
     later(0s, [this, stopped = weak.lock()] {
@@ -440,7 +449,7 @@ void pool_world::take_orders(const process_ptr& node, instance_orders orders) {
         refused.results.push_back({call.id, call_fate::refused});
       } else {
         of->second->calls[call.id] = number_in_call(call.body);
-        of->second->group.add(call.id, call.deadline);
+        of->second->group.add(call.id, call.deadline, now);
       }
     }
     if (!refused.results.empty())
@@ -467,6 +476,8 @@ void pool_world::supervise(const process_ptr& node, const std::shared_ptr<term>&
       of->group.exited(id, "has exited", node->clock(now_));
       later_at(node, {}, [this, node, of] { supervise(node, of); });
     }
+    if (one->busy_until == time_point::max())
+      continue;
     // It may be in a long handler, or in an `await`.
     later_at(node, up_to(is_hostile() && chance(20) ? 8s : duration{20ms}),
              [this, node, one] { exit_instance(node, one); });
@@ -475,9 +486,24 @@ void pool_world::supervise(const process_ptr& node, const std::shared_ptr<term>&
     start_instance(node, of, id);
   for (const auto& [id, call] : todo.deliveries)
     execute(node, of->instances.at(id), call);
+  for (const auto& probe : todo.probes) {
+    const auto busy_until =
+        planted_ == mutant::mailbox_not_probed ? now_ : of->instances.at(probe.instance)->busy_until;
+    if (busy_until != time_point::max())
+      later_at(node, std::max(busy_until - now_, duration{}), [this, node, of, probe] {
+        of->group.probed(probe, node->clock(now_));
+        supervise(node, of);
+      });
+  }
   instance_reports reports{std::move(todo.results), {}};
-  if (std::exchange(of->reported, of->group.counts()) != of->group.counts())
-    reports.changes.push_back({of->pool, of->number, of->reported});
+  if (std::exchange(of->reported, of->group.counts()) != of->group.counts()) {
+    auto& counts =
+        reports.changes.emplace_back(instance_reports::change{of->pool, of->number, of->reported}).counts;
+    if (planted_ == mutant::stall_not_reported)
+      counts.stall = stall_kind::none;
+    if (planted_ == mutant::stuck_node_keeps_lease && counts.has_given_up)
+      reports.changes.clear();
+  }
   if (of->reported.has_ended)
     node->terms.erase({of->pool, of->number});
   if (!reports.results.empty() || !reports.changes.empty())
@@ -497,7 +523,9 @@ void pool_world::supervise(const process_ptr& node, const std::shared_ptr<term>&
 void pool_world::start_instance(const process_ptr& node, const std::shared_ptr<term>& of,
                                 instance_group::instance_id id) {
   const auto one = of->instances[id] = std::make_shared<instance>(instance{node, of, id});
-  later_at(node, 1ms, [this, node, one] {
+  const auto is_slow =
+      kind_ == scenario::slow_starts && node->boot.value > node_count && of->pool != singleton_pool;
+  later_at(node, is_slow ? duration{25s} : 1ms, [this, node, one] {
     one->of->group.started(one->id, node->clock(now_));
     supervise(node, one->of);
   });
@@ -532,7 +560,7 @@ void pool_world::keep_writing(const process_ptr& node, const std::shared_ptr<ins
   };
   order(node, write, [this, node, one, version] {
     if (!*version)
-      return exit_instance(node, one);
+      return one->busy_until == time_point::max() ? void() : exit_instance(node, one);
     later_at(node, up_to(600ms), [this, node, one, version] {
       if (!one->has_exited)
         keep_writing(node, one, *version);
@@ -542,9 +570,26 @@ void pool_world::keep_writing(const process_ptr& node, const std::shared_ptr<ins
 
 void pool_world::execute(const process_ptr& node, const std::shared_ptr<instance>& one, std::uint64_t call) {
   calls_[one->of->calls.at(call)].runs.push_back(++executions_);
-  const auto takes = is_hostile() && is_faulty_ && random_.below(500) == 0 ? 5s
-                     : chance(3)                                           ? 400ms
-                                                                           : duration{2ms};
+  const auto is_bad =
+      node->node == bad_node_ && (one->of->pool == singleton_pool) == (kind_ == scenario::stuck_singleton);
+  if (is_bad && kind_ == scenario::failing_node)
+    return later_at(node, {}, [this, node, one, call] {
+      const auto code =
+          planted_ == mutant::failure_taken_for_rejection ? errc::precondition_failed : errc::unknown_outcome;
+      one->of->group.finished(call, code, {}, node->clock(now_));
+      supervise(node, one->of);
+    });
+  if (is_bad) {
+    one->busy_until = time_point::max();
+    return;
+  }
+  const auto blocks = kind_ == scenario::blocking_singleton && one->of->pool == singleton_pool;
+  if (blocks)
+    one->busy_until = std::max(one->busy_until, now_) + 500ms;
+  const auto takes = blocks                                                  ? one->busy_until - now_
+                     : is_hostile() && is_faulty_ && random_.below(500) == 0 ? 5s
+                     : chance(3)                                             ? 400ms
+                                                                             : duration{2ms};
   later_at(node, takes, [this, node, one, call] {
     if (one->has_exited)
       return;
@@ -620,8 +665,10 @@ void pool_world::check_calls(time_point healed_at) {
     require(call.runs.size() <= (call.is_idempotent ? 3U : 1U), "at most once");
     require(code == errc::ok || code == errc::unknown_outcome || call.runs.empty(), "not_executed is true");
     require(code != errc::ok || !call.runs.empty(), "success is true");
-    require(code == errc::ok || is_hostile() || kind_ == scenario::restores, "no failure without a crash");
-    require(code == errc::ok || code == errc::overloaded || call.sent < healed_at, "recovery");
+    require(code == errc::ok || is_hostile() || kind_ == scenario::restores || has_bad_instances(),
+            "no failure without a crash");
+    require(code == errc::ok || code == errc::overloaded || call.sent < healed_at || has_bad_instances(),
+            "recovery");
     if (call.is_ordered && code == errc::ok && !call.is_idempotent)
       require(std::exchange(last_run[call.client], call.runs.front()) < call.runs.front(), "order");
     totals_.repeats += call.runs.size() > 1 ? 1 : 0;
@@ -631,7 +678,36 @@ void pool_world::check_calls(time_point healed_at) {
   totals_.instances = starts_.size();
 }
 
+void pool_world::check_progress(time_point from) {
+  std::size_t calls = 0;
+  std::size_t failed = 0;
+  for (const auto& call : calls_) {
+    // An overloaded singleton has to refuse most calls, but must finish those that it runs.
+    if (call.sent < from ||
+        (kind_ == scenario::blocking_singleton ? call.runs.empty() || !call.is_ordered
+                                               : call.is_ordered != (kind_ == scenario::stuck_singleton)))
+      continue;
+    ++calls;
+    failed += call.result != errc::ok ? 1 : 0;
+  }
+  require(calls >= 40 && failed * 50 <= calls, "progress");
+}
+
 // --- scenarios -----------------------------------------------------------------------------------
+
+void pool_world::restart_nodes() {
+  for (auto turn = random_.below(node_count), left = std::uint64_t{node_count}; left > 0; --left) {
+    const auto old = nodes_.at(1 + static_cast<std::uint32_t>(turn++ % node_count));
+    deliver(old, node_id{old->node}, box::of(drain_pools{}));
+    for (const auto began = now_; nodes_.at(old->node) == old; run_for(100ms))
+      require(now_ - began < 11s, "a drain ends");
+    run_for(300ms + up_to(2s));
+    for (const auto began = now_; planted_ != mutant::probe_ignores_pools &&
+                                  !pool_readiness(nodes_.at(old->node)->figures).fault.empty();
+         run_for(100ms))
+      require(now_ - began < 26s, "a node becomes ready");
+  }
+}
 
 pool_world::totals pool_world::run() {
   run_for(3s);
@@ -641,14 +717,14 @@ pool_world::totals pool_world::run() {
       inject_fault();
     is_faulty_ = false;
     run_for(25s);
-  } else if (kind_ == scenario::rolling_restart) {
-    for (auto turn = random_.below(node_count), left = std::uint64_t{node_count}; left > 0; --left) {
-      const auto old = nodes_.at(1 + static_cast<std::uint32_t>(turn++ % node_count));
-      deliver(old, node_id{old->node}, box::of(drain_pools{}));
-      for (const auto began = now_; nodes_.at(old->node) == old; run_for(100ms))
-        require(now_ - began < 11s, "a drain ends");
-      run_for(300ms + up_to(2s));
-    }
+  } else if (kind_ == scenario::rolling_restart || kind_ == scenario::slow_starts) {
+    restart_nodes();
+  } else if (has_bad_instances()) {
+    bad_node_ = kind_ == scenario::stuck_singleton ? starts_.back().second
+                : kind_ == scenario::blocking_singleton
+                    ? 0
+                    : 1 + static_cast<std::uint32_t>(random_.below(node_count));
+    run_for(kind_ == scenario::stuck_singleton ? 40s : 100s);
   } else if (kind_ == scenario::backups) {
     for (const auto pause : {1s, 2s, 3s}) {
       held_until_ = now_ + pause;
@@ -677,6 +753,9 @@ pool_world::totals pool_world::run() {
        now_ - began < call_timeout + 1s &&
        !std::ranges::all_of(calls_, [](const auto& call) { return call.result.has_value(); });)
     run_for(500ms);
+  // A stuck singleton moves after two timeouts of its handler, and calls with a key wait for a hanging node until their deadline.
+  if (has_bad_instances())
+    check_progress(kind_ == scenario::stuck_singleton ? 12s : kind_ == scenario::hanging_node ? 25s : 8s);
   check_calls(healed_at);
   return totals_;
 }

@@ -26,6 +26,12 @@ enum class scenario : std::uint8_t {
   rolling_restart,
   backups,  ///< pauses of the log, and wrong calendar clocks
   restores,
+  // One node has bad instances:
+  failing_node,        ///< its calls fail at once
+  hanging_node,        ///< they never end
+  stuck_singleton,     ///< its handlers block for good
+  slow_starts,         ///< of all instances, in a rolling restart that obeys the probes
+  blocking_singleton,  ///< it handles one call at a time, and gets ten times as many
 };
 
 /// Each is planted between the parts, by changing their messages or their time.
@@ -49,6 +55,11 @@ enum class mutant : std::uint8_t {
   router_does_not_wait,
   client_does_not_wait,
   exit_before_routers_know,
+  failure_taken_for_rejection,
+  stall_not_reported,
+  stuck_node_keeps_lease,
+  probe_ignores_pools,
+  mailbox_not_probed,
 };
 
 /// Its text names the invariant.
@@ -104,6 +115,9 @@ private:
   [[nodiscard]] duration up_to(duration most);
   [[nodiscard]] duration delay();
   [[nodiscard]] bool is_hostile() const { return kind_ <= scenario::stopped_clocks; }
+  [[nodiscard]] bool has_bad_instances() const {
+    return kind_ >= scenario::failing_node && kind_ != scenario::slow_starts;
+  }
   [[nodiscard]] bool has_majority(std::uint32_t node) const;
   void transmit(const process_ptr& from, node_id to, const box& message);
   [[nodiscard]] channel_calls tampered(const process& at, node_id& from, channel_calls calls, bool is_copy);
@@ -137,6 +151,8 @@ private:
   void flush_client(std::size_t index);
   void send_to_client(const process_ptr& from, std::size_t index, action what);
   void check_calls(time_point healed_at);
+  void restart_nodes();
+  void check_progress(time_point from);
 
   prng random_;
   scenario kind_;
@@ -148,6 +164,7 @@ private:
   std::set<std::uint32_t> side_;
   std::set<std::pair<std::uint32_t, std::uint32_t>> cut_;
   std::uint32_t phantoms_ = 100;
+  std::uint32_t bad_node_ = 0;
 
   std::map<std::uint32_t, process_ptr> nodes_;
   std::uint64_t boots_ = 0;

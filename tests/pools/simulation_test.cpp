@@ -31,9 +31,10 @@ std::string violation_in(std::uint64_t seed, scenario kind, mutant planted, pool
   }
 }
 
-pool_world::totals explore(scenario kind) {
+pool_world::totals explore(scenario kind, std::uint64_t usual_seeds = 400) {
   const auto* wanted = std::getenv("QUORATE_SEEDS");
-  const auto seeds = testing::seeds_for_tier(wanted != nullptr ? std::strtoull(wanted, nullptr, 10) : 400);
+  const auto seeds =
+      testing::seeds_for_tier(wanted != nullptr ? std::strtoull(wanted, nullptr, 10) : usual_seeds);
   pool_world::totals sum;
   for (std::uint64_t seed = 1; seed <= seeds; ++seed)
     CHECK_MESSAGE(violation_in(seed, kind, mutant::none, sum) == "", "seed ", seed);
@@ -58,6 +59,20 @@ TEST_CASE("fences prevent a lost update even if the clocks of frozen processes s
 TEST_CASE("no simulated call fails in a rolling restart") {
   auto sum = explore(scenario::rolling_restart);
   CHECK(sum.results[errc::ok] == sum.calls);
+}
+
+TEST_CASE("no simulated call fails in a rolling restart of instances that start slowly") {
+  auto sum = explore(scenario::slow_starts, 100);
+  CHECK(sum.results[errc::ok] == sum.calls);
+}
+
+TEST_CASE("simulated calls keep succeeding beside instances that fail at once, hang, get stuck or block") {
+  for (const auto kind : {scenario::failing_node, scenario::hanging_node, scenario::stuck_singleton,
+                          scenario::blocking_singleton}) {
+    CAPTURE(kind);
+    auto sum = explore(kind, 100);
+    CHECK(sum.results[errc::ok] < sum.calls);
+  }
 }
 
 TEST_CASE("a singleton stays through backups and wrong calendar clocks") {
@@ -88,24 +103,29 @@ TEST_CASE("each mutant of the pools breaks its invariant") {
     std::uint64_t first_seed = 1;  ///< known to catch it
   };
   const expectation all[] = {
-      {mutant::validity_from_response, scenario::chaos, "one valid instance", 113},
-      {mutant::no_margin, scenario::chaos, "one valid instance", 6},
+      {mutant::validity_from_response, scenario::chaos, "one valid instance", 145},
+      {mutant::no_margin, scenario::chaos, "one valid instance", 7},
       {mutant::own_duration, scenario::chaos, "one valid instance", 3},
       {mutant::no_version_check, scenario::chaos, "one valid instance", 2},
       {mutant::calendar_expiry, scenario::backups, "one valid instance"},
       {mutant::release_before_exit, scenario::chaos, "one valid instance", 2},
-      {mutant::no_check_of_responses, scenario::chaos, "no response from a replaced instance", 256},
-      {mutant::no_fence, scenario::chaos, "no lost update", 6},
+      {mutant::no_check_of_responses, scenario::chaos, "no response from a replaced instance", 500},
+      {mutant::no_fence, scenario::chaos, "no lost update", 7},
       {mutant::token_reused, scenario::chaos, "no lost update", 7},
-      {mutant::load_by_query, scenario::chaos, "no lost update", 6},
+      {mutant::load_by_query, scenario::chaos, "no lost update", 21},
       {mutant::no_token_floor, scenario::restores, "tokens grow"},
       {mutant::no_deduplication, scenario::chaos, "at most once"},
-      {mutant::any_boot, scenario::chaos, "at most once", 31},
+      {mutant::any_boot, scenario::chaos, "at most once", 32},
       {mutant::silence_taken_for_refusal, scenario::chaos, "at most once"},
       {mutant::calls_reordered, scenario::rolling_restart, "order"},
       {mutant::router_does_not_wait, scenario::rolling_restart, "order", 19},
       {mutant::client_does_not_wait, scenario::rolling_restart, "order", 3},
       {mutant::exit_before_routers_know, scenario::rolling_restart, "no failure without a crash"},
+      {mutant::failure_taken_for_rejection, scenario::failing_node, "progress"},
+      {mutant::stall_not_reported, scenario::hanging_node, "progress", 8},
+      {mutant::stuck_node_keeps_lease, scenario::stuck_singleton, "progress"},
+      {mutant::probe_ignores_pools, scenario::slow_starts, "no failure without a crash"},
+      {mutant::mailbox_not_probed, scenario::blocking_singleton, "progress"},
   };
   for (const auto& [planted, kind, invariant, first_seed] : all) {
     pool_world::totals ignored;

@@ -133,6 +133,17 @@ TEST_CASE("a job that outlasts the drain moves at once, and loses no attempt") {
   CHECK(f.cluster.dead_letters().empty());
 }
 
+TEST_CASE("a job that its pool has not run uses no attempt") {
+  job_fixture f;
+  f.cluster.stop(1);
+  REQUIRE(f.cluster.call(f.book, Render{"o", 0}));
+  f.cluster.run_for(11min);
+  f.cluster.restart(1);
+  f.cluster.run_for(15s);
+  CHECK(f.cluster.dead_letters().empty());
+  CHECK(value_of(f.cluster.call(f.book, HasPdf{"o"})));
+}
+
 TEST_CASE("a job that is rejected becomes a dead letter with the handler's words") {
   job_fixture f;
   f.submit(-1);

@@ -86,6 +86,7 @@ struct work_log {
   std::vector<instance_context> instances;
   std::map<std::string, std::int64_t> slowdown;  ///< by node
   std::string broken_node;                       ///< its instances throw when they start
+  std::string failing_node;                      ///< its handlers of Work return an error at once
 };
 
 inline auto worker_function(const std::shared_ptr<work_log>& log) {
@@ -107,8 +108,15 @@ inline auto worker_function(const std::shared_ptr<work_log>& log) {
                     throw std::runtime_error{"out of paper"};
                   if (m.how == "reject")
                     return reject_call("not today");
-                  if (m.how == "error")
+                  if (m.how == "error" || context.node() == log->failing_node)
                     return caf::sec::invalid_argument;
+                  if (m.how == "relay") {
+                    auto promise = self->make_response_promise<Done>();
+                    self->run_delayed(std::chrono::milliseconds{m.ms}, [=]() mutable {
+                      promise.delegate(context.cluster().pool<worker>("helpers"), Work{m.id});
+                    });
+                    return promise;
+                  }
                   if (m.how == "quit")
                     self->quit();
                   return respond(m.ms, m.how == "huge" ? std::string(2'000'000, 'x') : context.user());

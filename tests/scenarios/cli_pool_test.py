@@ -47,10 +47,10 @@ class PoolCommands(unittest.TestCase):
         self.assertEqual(result.stdout, b"2\n")
         self.assertEqual(node.requests[-1][0], "/keyspaces/k/pools/billing/fences?shard=1&shards=2")
 
-    def doctor(self, metrics: str, level: int = 8) -> tuple[list[Any], int]:
+    def doctor(self, metrics: str, level: int = 8, pools: Any = POOLS) -> tuple[list[Any], int]:
         """Returns the findings about pools, and the number of requests for /pools."""
         view = {"node": "n1", "log": {}, "founded": True, "majority": True, "level": level}
-        pages = {"/cluster": json.dumps(view), "/metrics": metrics, "/pools": json.dumps(POOLS)}
+        pages = {"/cluster": json.dumps(view), "/metrics": metrics, "/pools": json.dumps(pools)}
         with ScriptedServer(lambda _, path: (200, pages.get(path, "{}"))) as node:
             report = json.loads(quorate(f"--endpoints={node.address}", "--json", "doctor").stdout)
         return ([one for one in report["problems"] + report["warnings"] if one["check"].startswith("pool")],
@@ -58,6 +58,19 @@ class PoolCommands(unittest.TestCase):
 
     def test_doctor_asks_for_pools_only_if_the_metrics_name_one(self) -> None:
         self.assertEqual(self.doctor("quorate_ready 1\n"), ([], 0))
+
+    def test_a_node_whose_calls_fail_or_hang_is_named(self) -> None:
+        running = IDLE | {"instances": 1, "running": 1}
+        pools = {"pools": [{"name": "renderer", "nodes": [
+            running | {"name": "n1", "failed_calls_in_a_row": 4},
+            running | {"name": "n2", "failed_calls_in_a_row": 5},
+            running | {"name": "n3", "hanging": True}, running | {"name": "n4", "stuck": True}]}]}
+        with ScriptedServer((200, json.dumps(pools))) as node:
+            result = quorate(f"--endpoints={node.address}", "pool", "list")
+        self.assertEqual([row[3] for row in rows(result.stdout)], ["running", "failing", "hanging", "stuck"])
+        found = self.doctor('quorate_pool_calls_waiting{pool="renderer"} 0\n', pools=pools)[0]
+        self.assertEqual([(one["check"], one["node"]) for one in found],
+                         [("pool_stuck", "n4"), ("pool_failures", "n2"), ("pool_failures", "n3")])
 
     def test_doctor_names_what_is_wrong_with_pools(self) -> None:
         metrics = 'quorate_pool_calls_waiting{pool="renderer"} 9\n'

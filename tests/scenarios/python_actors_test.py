@@ -213,6 +213,18 @@ class ScriptedTest(unittest.TestCase):
         self.assertEqual([report["set_aside"] for report in self.reports() if "set_aside" in report],
                          ["OSError: no paper"])
 
+    def test_a_request_that_was_not_executed_uses_no_attempt(self) -> None:
+        errors = [quorate.Unreachable("busy"), quorate.Unreachable("busy"), quorate.UnknownOutcome("lost")]
+
+        def handle(event: quorate.Event) -> None:
+            raise errors.pop(0)
+
+        self.grant["jobs"] = [{"position": 3, "finished": True}]
+        with working(self.actor(), handle, attempts_max=1):
+            self.wait_for_cursor()
+        self.assertEqual([report["set_aside"] for report in self.reports() if "set_aside" in report],
+                         ["UnknownOutcome: lost"])
+
     def test_a_retried_event_reaches_only_its_consumer(self) -> None:
         self.stream = "".join(published(position).replace("data: {", f'retried: {{"consumer":"{name}",')
                               for position, name in [(3, "c"), (4, "other")])

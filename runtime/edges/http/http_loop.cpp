@@ -6,6 +6,9 @@
 #include "runtime/sockets/host_port.hpp"
 #include "runtime/sockets/listening_socket.hpp"
 
+#include <sys/socket.h>
+#include <unistd.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -161,8 +164,24 @@ void http_loop::serve_sockets() {
 }
 
 void http_loop::accept() {
-  acceptor_.async_accept(
-      [this](socket_error error, tcp::socket socket) { on_accepted(error, std::move(socket)); });
+  // Asio cannot set close-on-exec, without which a program that a handler starts would keep the connection open.
+  tcp::endpoint peer;
+  auto size = static_cast<socklen_t>(peer.capacity());
+  const auto descriptor = ::accept4(acceptor_.native_handle(), peer.data(), &size, SOCK_CLOEXEC);
+  socket_error error{descriptor < 0 ? errno : 0, asio::error::get_system_category()};
+  if (error == asio::error::would_block)
+    return acceptor_.async_wait(tcp::acceptor::wait_read, [this](socket_error stopped) {
+      if (!stopped && !draining())
+        accept();
+    });
+  tcp::socket socket{io_};
+  if (!error) {
+    socket.assign(peer.protocol(), descriptor, error);
+    if (error)
+      ::close(descriptor);
+  }
+  asio::post(io_,
+             [this, error, socket = std::move(socket)]() mutable { on_accepted(error, std::move(socket)); });
 }
 
 void http_loop::on_accepted(socket_error error, tcp::socket socket) {

@@ -69,6 +69,7 @@ private:
     bool has_pools = false;            ///< its release knows their messages
     std::uint64_t returned_round = 0;  ///< see pool_requests::round
     std::map<std::uint64_t, std::shared_ptr<audit_entry>> pool_audits = {};
+    bool is_backlogged = false;  ///< the pool router has been told so
   };
   struct stream {
     std::uint64_t client;
@@ -95,6 +96,8 @@ private:
   void on(pool_results& msg);
   /// Returns why a rate limit, the audit log or the client's connection denies the call.
   [[nodiscard]] status admit(client& c, const pool_request& call, request_guard& guard);
+  /// Tells the pool router whether the client has too much to read, and repeats that while it has.
+  void watch_backlog(std::uint64_t number);
   void end_pool_calls(client& of) const;
   /// Removes the calls that a rate limit or the audit log denies, and returns their refusals. `row` may be
   /// null.

@@ -3,6 +3,8 @@
 #include "runtime/edges/shell/client_responses.hpp"
 #include "runtime/edges/shell/client_service.hpp"
 
+#include <utility>
+
 namespace quorate {
 
 using namespace client_responses;
@@ -86,6 +88,21 @@ void client_service::on(pool_results& msg) {
     part.list.push_back(std::move(result));
   }
   enqueue(self_, c.answerer, std::move(part));
+  if (!c.is_backlogged)
+    watch_backlog(msg.client);
+}
+
+void client_service::watch_backlog(std::uint64_t number) {
+  // The rest of the limit is for the responses of the calls that are open.
+  constexpr auto backlog_bytes_max = unfetched_bytes_max / 2;
+  const auto known = clients_.find(number);
+  const auto is_gone = known == clients_.end();
+  const auto is_full = !is_gone && unfetched(known->second) > backlog_bytes_max;
+  if (is_gone || std::exchange(known->second.is_backlogged, is_full) != is_full)
+    if (const auto router = setup_.links->own().find(lasting_role(role_kind::pool_router)))
+      enqueue(self_, router, setup_.own, client_backlog{number, is_full});
+  if (is_full)
+    self_->run_delayed(std::chrono::milliseconds{10}, [this, number] { watch_backlog(number); });
 }
 
 void client_service::end_pool_calls(client& of) const {

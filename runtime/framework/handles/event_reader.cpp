@@ -302,7 +302,7 @@ private:
     if (error &&
         (!is_consumer() || error == caf::sec::unexpected_message || error == caf::sec::unexpected_response))
       return end({errc::invalid_command, "the receiver failed to handle an event: " + caf::to_string(error)});
-    if (auto* one = attempts_.finish(number, error, clock().now()))
+    if (auto* one = attempts_.finish(number, error, !setup_.is_not_executed(error), clock().now()))
       serve(*one);
   }
 

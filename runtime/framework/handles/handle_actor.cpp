@@ -4,6 +4,7 @@
 #include "actors/hash.hpp"
 #include "actors/limits.hpp"
 #include "runtime/framework/handles/actor_inbox.hpp"
+#include "runtime/framework/handles/call_sender.hpp"
 #include "runtime/framework/handles/request_pipeline.hpp"
 #include "runtime/framework/host/actor_batch.hpp"
 #include "runtime/machines/actor_machine.hpp"
@@ -91,6 +92,8 @@ private:
       return overloaded();
 
     request_pipeline::sender_id sender = current_sender() ? current_sender()->id() : 0;
+    if (const auto* delegated = call_sender::of(current_sender()))
+      sender = delegated->instance();
     // Each shard has an order of its own, so only messages with the same routing key wait for one another.
     if (!setup_.keyspace.empty())
       sender = hash_bytes(sender, routing_key(encoded.key));

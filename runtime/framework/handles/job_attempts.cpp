@@ -54,7 +54,7 @@ job_attempts::job* job_attempts::close_call(std::uint64_t number) {
   return found == one.window.running().end() ? nullptr : found->second;
 }
 
-event_lane* job_attempts::finish(std::uint64_t number, const caf::error& error, instant now) {
+event_lane* job_attempts::finish(std::uint64_t number, const caf::error& error, bool counts, instant now) {
   // Later requests may have waited for this one in the receiver's mailbox.
   for (auto later = calls_.upper_bound(number); later != calls_.end(); ++later)
     if (now < later->second.deadline)
@@ -65,7 +65,10 @@ event_lane* job_attempts::finish(std::uint64_t number, const caf::error& error, 
   if (auto* ended = close_call(number); ended != nullptr && error) {
     ended->gives_up_at = std::min(ended->gives_up_at, now + handler_timeout_);
     one.gives_way = one.gives_way || (now >= ended->gives_up_at && attempts_max_ == 0);
-    one.window.fail(*ended, error_text(error), now);
+    if (counts)
+      one.window.fail(*ended, error_text(error), now);
+    else
+      one.window.postpone(*ended, now);
   } else if (ended != nullptr) {
     one.window.finish(*ended);
   }

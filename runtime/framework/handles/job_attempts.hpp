@@ -27,7 +27,8 @@ public:
   /// Begins the attempt that `prepare` has allowed, and returns the number of its call.
   [[nodiscard]] std::uint64_t open(event_lane& one, job& next, instant now);
   /// Notes the receiver's response. Returns the call's lane, or null if the call was overdue or withdrawn.
-  [[nodiscard]] event_lane* finish(std::uint64_t number, const caf::error& error, instant now);
+  /// Unless an error `counts`, it uses no attempt.
+  [[nodiscard]] event_lane* finish(std::uint64_t number, const caf::error& error, bool counts, instant now);
   /// Returns the earliest deadline of the lane's calls. If attempts are counted, it first fails those that are overdue.
   [[nodiscard]] instant check_deadlines(event_lane& one, instant now);
   /// Ends all open calls without counting their attempts.

@@ -16,6 +16,11 @@ bool is_ordered(const effect_wire::Event& event) {
   return event.from().has_key() && !event.has_task();
 }
 
+void pause_job(job_window::job& one, job_window::instant now) {
+  one.retry_pause = std::clamp(2 * one.retry_pause, job_pause_min, job_pause_max);
+  one.retry_at = now + one.retry_pause;
+}
+
 }  // namespace
 
 bool job_window::has_room() const {
@@ -109,8 +114,12 @@ void job_window::fail(job& one, std::string reason, instant now) {
     return end(one, stage::failed);
   }
   one.at = stage::due;
-  one.retry_pause = std::clamp(2 * one.retry_pause, job_pause_min, job_pause_max);
-  one.retry_at = now + one.retry_pause;
+  pause_job(one, now);
+}
+
+void job_window::postpone(job& one, instant now) {
+  withdraw(one);
+  pause_job(one, now);
 }
 
 void job_window::withdraw(job& one) {

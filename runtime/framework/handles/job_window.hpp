@@ -69,6 +69,8 @@ public:
   void fail(job& one, std::string reason, instant now);
   /// Ends an attempt without counting it.
   void withdraw(job& one);
+  /// The same, and the next one follows after the pause of a failure.
+  void postpone(job& one, instant now);
 
   /// Adds the progress to a claim. A release also names the finished jobs, so that the next holder does not repeat them.
   void report(effect_wire::Request::Consume& claim);

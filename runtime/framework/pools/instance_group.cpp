@@ -18,6 +18,8 @@ constexpr duration restart_pause_max = std::chrono::seconds{10};
 constexpr duration instance_sound_after = std::chrono::seconds{10};
 /// After so many failures in a row, a singleton leaves its node.
 constexpr std::uint32_t singleton_failures_max = 3;
+/// A node whose instances are all busy returns its queue after this long, and no sooner than after four usual calls.
+constexpr duration stall_time_min = std::chrono::milliseconds{250};
 constexpr std::size_t failure_text_bytes_max = 500;
 
 }  // namespace
@@ -67,9 +69,15 @@ void instance_group::ring(std::uint32_t index, time_point now) {
     stop(now);
   } else if (killed_.size() > slots_.size()) {
     // Each of those is stuck in a handler, and keeps a thread.
-    set_alarm(index, now + restart_pause_min);
+    if (is_singleton())
+      give_up(now);
+    else
+      set_alarm(index, now + restart_pause_min);
   } else {
     one.serial = starts_++;
+    one.read = one.delivered;
+    one.is_probed = false;
+    one.pace = {};
     set_phase(index, phase::starting);
     set_alarm(index, now + pool_.options.handler_timeout);
     effects_.starts.push_back({index, one.serial});
@@ -112,13 +120,14 @@ void instance_group::count_failure(std::uint32_t index, const std::string& why, 
   ++counts_.failures_in_a_row;
   counts_.last_failure = printable(why.substr(0, failure_text_bytes_max));
   if (is_singleton() && in_a_row >= singleton_failures_max)
-    stop(now);
+    give_up(now);
   if (!counts_.is_closed)
     set_alarm(index,
               now + std::min(restart_pause_min * (1 << std::min(in_a_row - 1, 8U)), restart_pause_max));
 }
 
-void instance_group::exited(instance_id instance, const std::string& why, time_point now) {
+void instance_group::exited(instance_id instance, const std::string& why, time_point now,
+                            const std::string& detail) {
   const auto* one = current(instance);
   if (one == nullptr) {
     ENSURE(killed_.erase(instance) == 1, "an instance has exited twice");
@@ -127,7 +136,7 @@ void instance_group::exited(instance_id instance, const std::string& why, time_p
   const auto was_asked = one->state == phase::exiting;
   vacate(instance.index, why);
   if (!was_asked)
-    count_failure(instance.index, why, now);
+    count_failure(instance.index, detail.empty() ? why : why + ": " + detail, now);
 }
 
 // --- the end of the term -------------------------------------------------------------------------
@@ -150,6 +159,11 @@ void instance_group::stop(time_point now) {
     ask_to_exit(index);
 }
 
+void instance_group::give_up(time_point now) {
+  is_giving_up_ = true;
+  stop(now);
+}
+
 void instance_group::check_end(time_point now) {
   if (now < valid_until_ && now < drained_by_)
     return;
@@ -166,8 +180,8 @@ void instance_group::check_end(time_point now) {
 
 // --- calls ---------------------------------------------------------------------------------------
 
-void instance_group::add(std::uint64_t call, time_point deadline) {
-  queue_.push_back({call, deadline});
+void instance_group::add(std::uint64_t call, time_point deadline, time_point now) {
+  queue_.push_back({call, now, deadline});
   expire_at_ = std::min(expire_at_, deadline);
 }
 
@@ -196,18 +210,60 @@ void instance_group::expire_queued(time_point now) {
 
 void instance_group::deliver(time_point now) {
   while (!queue_.empty() && !offered_.empty()) {
+    const auto call = queue_.front();
+    if (is_too_late(now - call.arrived, call.deadline - now, handler_time_)) {
+      effects_.results.push_back(
+          {call.id, call_fate::finished, errc::overloaded, payload{too_late_text(pool_.name)}});
+      queue_.pop_front();
+      continue;
+    }
     const auto index = offered_.front();
     offered_.pop_front();
     auto& one = slots_[index];
     one.is_offered = false;
     if (one.state != phase::running)
       continue;
+    if (one.delivered - one.read > one.pace.allowance()) {
+      if (!std::exchange(one.is_probed, true)) {
+        effects_.probes.push_back({{index, one.serial}, one.delivered});
+        progressed_at_ = now;
+      }
+      continue;
+    }
+    if (one.delivered == one.read)
+      one.pace.resume(now);
     ++one.open;
-    open_.emplace_hint(open_.end(), queue_.front().id, open_call{index, now});
-    effects_.deliveries.push_back({{index, one.serial}, queue_.front().id});
+    progressed_at_ = now;
+    last_deadline_ = open_.empty() ? call.deadline : std::max(last_deadline_, call.deadline);
+    overdue_at_ = std::min(overdue_at_, now + pool_.options.handler_timeout);
+    open_.emplace_hint(open_.end(), call.id, open_call{index, ++one.delivered, now});
+    effects_.deliveries.push_back({{index, one.serial}, call.id});
     queue_.pop_front();
     offer(index);
   }
+}
+
+void instance_group::note_read(std::uint32_t index, std::uint64_t position, time_point now) {
+  auto& one = slots_[index];
+  if (position <= one.read)
+    return;
+  one.pace.count_result(now, {}, static_cast<std::int64_t>(position - one.read));
+  one.read = position;
+  one.read_at = now;
+}
+
+void instance_group::probed(const probe& sent, time_point now) {
+  auto* one = current(sent.instance);
+  if (one == nullptr)
+    return;
+  one->is_probed = false;
+  note_read(sent.instance.index, sent.position, now);
+  offer(sent.instance.index);
+}
+
+time_point instance_group::start_of(const open_call& call) const {
+  const auto& one = slots_[call.index];
+  return call.position > one.read ? std::max(call.since, one.read_at) : call.since;
 }
 
 void instance_group::finished(std::uint64_t call, errc code, payload body, time_point now) {
@@ -218,40 +274,69 @@ void instance_group::finished(std::uint64_t call, errc code, payload body, time_
   effects_.results.push_back({call, call_fate::finished, code, std::move(body)});
   const auto index = entry.mapped().index;
   --slots_[index].open;
-  if (code != errc::unknown_outcome)
+  progressed_at_ = now;
+  if (code != errc::unknown_outcome) {
     slots_[index].failures_in_a_row = counts_.failures_in_a_row = 0;
+    handler_time_ = recent_average(handler_time_, now - start_of(entry.mapped()));
+  }
+  note_read(index, entry.mapped().position, now);
   if (counts_.is_closed)
     ask_to_exit(index);
   else
     offer(index);
 }
 
-instance_group::effects instance_group::take(time_point now) {
-  check_end(now);
-  while (!open_.empty() && now - open_.begin()->second.since >= pool_.options.handler_timeout) {
-    const auto index = open_.begin()->second.index;
+void instance_group::kill_overdue(time_point now) {
+  std::set<std::uint32_t> overdue;
+  overdue_at_ = time_point::max();
+  for (const auto& [id, call] : open_) {
+    if (const auto at = start_of(call) + pool_.options.handler_timeout; at <= now)
+      overdue.insert(call.index);
+    else
+      overdue_at_ = std::min(overdue_at_, at);
+  }
+  for (const auto index : overdue) {
     const std::string why = "did not respond within handler-timeout";
     kill(index, why);
     count_failure(index, why, now);
   }
+}
+
+time_point instance_group::stalls_at() const {
+  if (is_singleton() || counts_.is_closed || open_.empty() || !offered_.empty())
+    return time_point::max();
+  return progressed_at_ + std::max(stall_time_min, 4 * handler_time_);
+}
+
+instance_group::effects instance_group::take(time_point now) {
+  check_end(now);
+  if (now >= overdue_at_)
+    kill_overdue(now);
   while (!alarms_.empty() && alarms_.begin()->first <= now)
     ring(alarms_.begin()->second, now);
   if (now >= expire_at_)
     expire_queued(now);
+  if (!counts_.is_closed)
+    deliver(now);
+  counts_.stall = now < stalls_at()      ? stall_kind::none
+                  : now < last_deadline_ ? stall_kind::slow
+                                         : stall_kind::overdue;
   // Other nodes can take a plain pool's calls.
-  if (counts_.is_closed || (counts_.running == 0 && !is_singleton()))
+  if (counts_.is_closed || counts_.stall != stall_kind::none || (counts_.running == 0 && !is_singleton()))
     refuse_queued();
-  deliver(now);
+  counts_.killed = static_cast<std::uint32_t>(killed_.size());
+  counts_.has_given_up = is_giving_up_ && present_ == 0;
   counts_.has_ended = counts_.is_closed && present_ == 0 && killed_.empty();
   return std::exchange(effects_, {});
 }
 
 time_point instance_group::due() const {
-  auto due = std::min({valid_until_, drained_by_, queue_.empty() ? time_point::max() : expire_at_});
+  auto due = std::min({valid_until_, drained_by_, queue_.empty() ? time_point::max() : expire_at_,
+                       open_.empty() ? time_point::max() : overdue_at_});
   if (!alarms_.empty())
     due = std::min(due, alarms_.begin()->first);
-  if (!open_.empty())
-    due = std::min(due, open_.begin()->second.since + pool_.options.handler_timeout);
+  if (counts_.stall != stall_kind::overdue)
+    due = std::min(due, counts_.stall == stall_kind::none ? stalls_at() : last_deadline_);
   return due;
 }
 

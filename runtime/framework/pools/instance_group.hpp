@@ -3,6 +3,7 @@
 // Internal header: it may change in any release.
 #pragma once
 
+#include "runtime/framework/pools/node_pace.hpp"
 #include "runtime/framework/pools/pool_setup.hpp"
 
 #include <deque>
@@ -16,6 +17,9 @@ namespace quorate {
 /// are those of pool_setup::lease_clock.
 /// Invariants: each call gets one result, and is delivered at most once, in the order of `add`. A call that is refused was
 /// not delivered. Once the lease has run out, no call is delivered and no response is returned.
+///
+/// A deadline cannot be checked in an instance's mailbox. So the mailbox gets only as many calls as the instance usually reads in
+/// `node_pace::horizon`, and a response or a probe shows how far it has read.
 class instance_group {
 public:
   /// Identifies one start of an instance.
@@ -33,11 +37,17 @@ public:
     instance_id instance;
     bool is_forced = false;  ///< it is no longer valid, and is to be killed; otherwise it is asked to exit
   };
+  /// A message that follows the instance's calls so far. Once the instance gets to it, call `probed`.
+  struct probe {
+    instance_id instance;
+    std::uint64_t position = 0;
+  };
   /// Endings come first, so that an instance is invalid before its successor starts.
   struct effects {
     std::vector<ending> endings;
     std::vector<instance_id> starts;
     std::vector<delivery> deliveries;
+    std::vector<probe> probes;
     std::vector<channel_result> results;  ///< their numbers are the calls' IDs
   };
 
@@ -45,12 +55,13 @@ public:
   instance_group(const known_pool& pool, time_point valid_until, time_point now);
 
   /// \pre IDs ascend
-  void add(std::uint64_t call, time_point deadline);
+  void add(std::uint64_t call, time_point deadline, time_point now);
   void started(instance_id instance, time_point now);
+  void probed(const probe& sent, time_point now);
   /// Ignores a call that has its result already.
   void finished(std::uint64_t call, errc code, payload body, time_point now);
-  /// Called once for each start.
-  void exited(instance_id instance, const std::string& why, time_point now);
+  /// Called once for each start. `detail` may quote a user's call, so the callers of the open ones get only `why`.
+  void exited(instance_id instance, const std::string& why, time_point now, const std::string& detail = {});
   void set_valid_until(time_point valid_until) { valid_until_ = valid_until; }
   /// Refuses queued and later calls, lets open ones finish within the pool's `drain`, and then ends the instances.
   void stop(time_point now);
@@ -72,13 +83,20 @@ private:
     bool is_offered = false;  ///< it is in `offered_`
     /// When it starts, has taken too long to start, or has run long enough to count as sound.
     time_point alarm = time_point::max();
+    std::uint64_t delivered = 0;  ///< counts the calls of all its instances
+    std::uint64_t read = 0;       ///< of those, known to have left the mailbox
+    time_point read_at{};
+    bool is_probed = false;
+    node_pace pace = {};
   };
   struct queued_call {
     std::uint64_t id = 0;
+    time_point arrived{};
     time_point deadline{};
   };
   struct open_call {
     std::uint32_t index = 0;
+    std::uint64_t position = 0;  ///< the slot's `delivered` with this call
     time_point since{};
   };
 
@@ -92,12 +110,20 @@ private:
   void vacate(std::uint32_t index, const std::string& why);
   void kill(std::uint32_t index, const std::string& why);
   void count_failure(std::uint32_t index, const std::string& why, time_point now);
+  /// Ends a singleton's term, so that another node runs it.
+  void give_up(time_point now);
   void ask_to_exit(std::uint32_t index);
   /// Kills all instances if the lease or the drain is over.
   void check_end(time_point now);
   void refuse_queued();
   void expire_queued(time_point now);
   void deliver(time_point now);
+  void note_read(std::uint32_t index, std::uint64_t position, time_point now);
+  /// A call that may still be in the mailbox counts from when the instance was last seen to read one.
+  [[nodiscard]] time_point start_of(const open_call& call) const;
+  void kill_overdue(time_point now);
+  /// When the group counts as stalled, unless something happens.
+  [[nodiscard]] time_point stalls_at() const;
 
   const known_pool& pool_;
   time_point valid_until_;
@@ -109,8 +135,13 @@ private:
   std::uint32_t present_ = 0;     ///< slots that have an instance
   std::uint64_t starts_ = 0;
   std::deque<queued_call> queue_;
-  time_point expire_at_ = time_point::max();  ///< no later than any queued call's deadline
-  std::map<std::uint64_t, open_call> open_;   ///< the oldest first
+  time_point expire_at_ = time_point::max();   ///< no later than any queued call's deadline
+  std::map<std::uint64_t, open_call> open_;    ///< the oldest first
+  time_point overdue_at_ = time_point::max();  ///< no later than any open call's `handler_timeout`
+  time_point last_deadline_{};                 ///< no earlier than any open call's
+  time_point progressed_at_{};
+  duration handler_time_{};  ///< a recent average
+  bool is_giving_up_ = false;
   instance_counts counts_;
   effects effects_;
 };

@@ -131,13 +131,20 @@ void lease_keeper::send_release(singleton& one, std::uint64_t token, time_point 
   send(std::move(command), lease_release_timeout, now);
 }
 
+duration lease_keeper::courtesy(const singleton& free) const {
+  constexpr std::ptrdiff_t turns_max = 3;
+  std::map<node_id, std::size_t> held;
+  for (const auto& [pool, one] : singletons_)
+    ++held[node_id{one.seen.node()}];
+  // The last holder has just failed or given it up.
+  const auto with_fewer = std::ranges::count_if(
+      free.nodes, [&](node_id node) { return node != free.last_holder && held[node] < held[setup_.self]; });
+  return std::min(with_fewer, turns_max) * interval * 3 / 2;
+}
+
 void lease_keeper::acquire(time_point now) {
   if (!is_seeking_ || awaits(lease_wire::Request::ACQUIRE))
     return;
-  // A node that has a lease already lets the others go first.
-  const auto has_one =
-      std::ranges::any_of(singletons_, [](const auto& one) { return one.second.held.has_value(); });
-  const auto courtesy = has_one ? interval * 3 / 2 : duration{};
   for (auto& [pool, one] : singletons_) {
     if (one.held || !one.seen_since || now < one.not_before)
       continue;
@@ -147,7 +154,8 @@ void lease_keeper::acquire(time_point now) {
       continue;
     }
     const std::chrono::milliseconds held_for{one.seen.node() != 0 ? one.seen.duration_ms() : 0};
-    if (now - *one.seen_since < held_for + courtesy)
+    const auto free_since = *one.seen_since + held_for;
+    if (one.is_stuck || now < free_since || now < std::max(free_since, acquired_at_) + courtesy(one))
       continue;
     lease_wire::Request command;
     command.set_action(lease_wire::Request::ACQUIRE);
@@ -183,6 +191,7 @@ void lease_keeper::observe(const lease_wire::Leases& rows, time_point now) {
     const auto& current = row != nullptr ? *row : lease_wire::Lease::default_instance();
     if (!one.seen_since || current.version() > one.seen.version()) {
       one.seen = current;
+      one.last_holder = current.node() != 0 ? node_id{current.node()} : one.last_holder;
       one.seen_since = now;
     }
   }
@@ -205,7 +214,8 @@ void lease_keeper::take_result(const lease_wire::Request& command, const lease_w
         continue;
       }
       one.held = {row->token(), valid_until};
-      one.acquired_at = now;
+      one.acquired_at = acquired_at_ = now;
+      one.last_holder = setup_.self;
       output_.changes.push_back({pool, row->token(), valid_until, true});
       renew_at_ = now;
     } else if (command.action() == lease_wire::Request::RENEW && asked != nullptr && one.held &&

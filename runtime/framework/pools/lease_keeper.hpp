@@ -40,11 +40,17 @@ public:
 
   /// Whether to acquire leases. `token_floor`: see lease_wire::Request.
   void seek(bool is_seeking, std::uint64_t token_floor);
+  /// The reachable nodes that may run this singleton. Those with fewer leases acquire it first.
+  void set_nodes(std::size_t pool, std::vector<node_id> nodes) {
+    singletons_.at(pool).nodes = std::move(nodes);
+  }
+  /// While an instance cannot start here, the lease is left to other nodes.
+  void set_stuck(std::size_t pool, bool is_stuck) { singletons_.at(pool).is_stuck = is_stuck; }
   void step(time_point now);
   void on(const client_reply& reply, time_point now);
   /// The instance is stopping. Its lease is renewed only for the pool's `drain`.
   void close(std::size_t pool, time_point now);
-  /// The instance has exited.
+  /// No instance is valid any more.
   void release(std::size_t pool, time_point now);
   [[nodiscard]] output take() { return std::exchange(output_, {}); }
 
@@ -66,6 +72,9 @@ private:
     time_point not_before = long_ago;  ///< of the next acquisition or release
     time_point acquired_at = long_ago;
     duration pause = {};  ///< after its last release
+    std::vector<node_id> nodes = {};
+    node_id last_holder = {};
+    bool is_stuck = false;
   };
   struct sent_request {
     std::optional<lease_wire::Request> command;  ///< unset for a read
@@ -79,6 +88,8 @@ private:
   void expire(time_point now);
   void lose(std::size_t pool, time_point now);
   void renew(time_point now);
+  /// How long this node leaves a free lease to those that have fewer.
+  [[nodiscard]] duration courtesy(const singleton& free) const;
   void acquire(time_point now);
   void observe(const lease_wire::Leases& rows, time_point now);
   void take_result(const lease_wire::Request& command, const lease_wire::Leases& changed, time_point sent_at,
@@ -91,6 +102,7 @@ private:
   std::map<token, sent_request> sent_;
   std::uint64_t requests_ = 0;
   time_point renew_at_ = long_ago;
+  time_point acquired_at_ = long_ago;  ///< of any lease
   output output_;
 };
 

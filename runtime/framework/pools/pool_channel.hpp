@@ -28,7 +28,8 @@ struct routed_call {
   payload body;
   bool is_idempotent = false;
   bool may_have_run = false;          ///< at a node that has failed since
-  std::vector<node_id> lacking = {};  ///< nodes whose programs lack its message
+  std::vector<node_id> lacking = {};  ///< nodes whose programs lack its message, or cannot decode it
+  payload undecodable = {};           ///< the error of such a node, if it has the message
 
   [[nodiscard]] std::size_t bytes() const { return channel_entry_bytes + user.size() + body.size(); }
 };

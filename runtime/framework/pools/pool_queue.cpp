@@ -16,12 +16,8 @@ constexpr duration pool_in_use_for = std::chrono::seconds{30};
 constexpr duration pause_after_refusal = std::chrono::milliseconds{20};
 /// How long a pinning policy waits for all nodes' first statuses, without which it would move keys about.
 constexpr duration statuses_awaited_for = std::chrono::milliseconds{100};
-
-/// An average in which the recent samples count most.
-double recent_average(double before, double sample) {
-  constexpr double weight_of_sample = 0.2;
-  return before + (sample - before) * weight_of_sample;
-}
+/// How long a node that has not been heard yet may still have the pool's kind, or be able to decode a call.
+constexpr duration silent_node_awaited_for = std::chrono::seconds{1};
 
 }  // namespace
 
@@ -37,6 +33,7 @@ void pool_queue::adopt_policy(const balancers::chosen_policy& chosen) {
   policy_name_ = chosen.name;
   policy_ = chosen.make();
   ENSURE(policy_ != nullptr, "the policy " + chosen.name + " cannot be made");
+  told_.clear();
   is_pinning_ = policy_->uses_key() || policy_->always_local();
 }
 
@@ -57,6 +54,39 @@ void pool_queue::set_nodes(const std::map<node_id, pool_channel*>& nodes, node_i
 void pool_queue::refresh_all(time_point now) {
   for (const auto& [node, one] : targets_)
     refresh(node, now);
+  retry_stranded();
+}
+
+bool pool_queue::is_reported(time_point now,
+                             const std::function<bool(const pool_wire::Pool&)>& matches) const {
+  return std::ranges::any_of(listed_, [&](node_id node) {
+    const auto& channel = *targets_.at(node).channel;
+    const auto* status = channel.status_of(name_);
+    return status != nullptr && channel.is_responsive(now) && !channel.is_draining() && matches(*status);
+  });
+}
+
+void pool_queue::follow(const pool_wire::Pool& status, time_point now) {
+  const auto has_same_policy = [this](const auto& other) { return other.balancer() == reported_policy_; };
+  if (!policy_ || (reported_policy_ && !has_same_policy(status) && !is_reported(now, has_same_policy))) {
+    reported_policy_ = status.balancer();
+    adopt_policy(shared_.find_policy(status.balancer()));
+    unpark();
+  }
+  is_singleton_ = is_singleton_.value_or(status.singleton());
+  if (status.singleton() == *is_singleton_)
+    return;
+  const auto is_own_kind = own_ != nullptr && own_->is_singleton == status.singleton();
+  if (!is_own_kind && (may_hear_more(now) || is_reported(now, [this](const auto& other) {
+                         return other.singleton() == is_singleton_;
+                       })))
+    return;
+  is_singleton_ = status.singleton();
+  lease_ = 0;
+  begin_round();
+  for (auto& call : remove_waiting_if([](const routed_call&) { return true; }))
+    add(std::move(call));
+  refresh_all(now);
 }
 
 void pool_queue::refresh(node_id node, time_point now) {
@@ -65,13 +95,15 @@ void pool_queue::refresh(node_id node, time_point now) {
     return;
   auto& one = found->second;
   const auto* status = one.channel->status_of(name_);
-  if (status != nullptr && !is_singleton_)
-    is_singleton_ = status->singleton();
-  if (status != nullptr && status->singleton() != *is_singleton_)
+  // While this node stops, a pool that only it has still serves its other pools.
+  const auto is_serving =
+      one.is_listed && one.channel->is_responsive(now) && (!one.channel->is_draining() || one.known.self);
+  if (status != nullptr && (!is_singleton_ || !policy_ || (is_serving && !one.channel->is_draining())))
+    follow(*status, now);
+  if (status != nullptr && status->singleton() != is_singleton_)
     status = nullptr;
   if (status != nullptr) {
-    if (!policy_)
-      adopt_policy(shared_.find_policy(status->balancer()));
+    one.stall = status->stall();
     one.lease = status->lease();
     one.capacity = std::uint64_t{std::max(status->running(), 1U)} * status->concurrency();
     one.other_load = status->load() - std::min(status->load(), status->own_load());
@@ -79,9 +111,12 @@ void pool_queue::refresh(node_id node, time_point now) {
       lease_ = one.lease;
       begin_round();
     }
+    if (one.known.self && status->running() > 0)
+      watched_since.reset();
   }
-  const auto is_ready = status != nullptr && status->accepting() && one.is_listed &&
-                        one.channel->is_responsive(now) && !one.channel->is_draining();
+  if (std::exchange(one.boot, one.channel->boot()) != one.channel->boot())
+    one.breaker = {};
+  const auto is_ready = status != nullptr && status->accepting() && is_serving;
   if (std::exchange(one.is_ready, is_ready) == is_ready)
     return;
   // What was measured may be of another process or machine.
@@ -89,11 +124,26 @@ void pool_queue::refresh(node_id node, time_point now) {
   one.pace = {};
   one.pace.resume(now);
   unpark();
+  retry_stranded();
 }
 
-bool pool_queue::has_ready_node() const {
-  return std::ranges::any_of(
-      targets_, [this](const auto& one) { return one.second.is_ready && one.second.lease == lease_; });
+bool pool_queue::has_ready_node(const std::vector<node_id>& lacking) const {
+  return std::ranges::any_of(targets_, [&](const auto& one) {
+    return one.second.is_ready && one.second.lease == lease_ && std::ranges::count(lacking, one.first) == 0;
+  });
+}
+
+bool pool_queue::has_silent_node(time_point now) const {
+  return std::ranges::any_of(listed_,
+                             [&](node_id node) { return !targets_.at(node).channel->is_responsive(now); });
+}
+
+bool pool_queue::may_hear_more(time_point now) const {
+  return now < used_since_ + silent_node_awaited_for && has_silent_node(now);
+}
+
+bool pool_queue::has_running_instance(time_point now) const {
+  return is_reported(now, [](const auto& status) { return status.running() > 0; });
 }
 
 void pool_queue::use(time_point now) {
@@ -105,18 +155,46 @@ void pool_queue::use(time_point now) {
 }
 
 bool pool_queue::is_in_use(time_point now) const {
-  return now - used_at_ < pool_in_use_for || waiting_calls() + open_ > 0;
+  return now - used_at_ < pool_in_use_for || waiting_calls() + open_ > 0 || watched_since;
 }
 
 // --- waiting calls -------------------------------------------------------------------------------
 
 void pool_queue::add(routed_call call) {
+  if (const auto held = held_.find(call.client); held != held_.end()) {
+    ++held_count_;
+    return held->second.push_back(std::move(call));
+  }
+  if (is_singleton_ == true)
+    call.lacking.clear();
   if (!call.lacking.empty())
     return unsupported_.push_back(std::move(call));
   if (waiting_.empty() || waiting_.back().sequence < call.sequence)
     return waiting_.push_back(std::move(call));
   const auto place = std::ranges::upper_bound(waiting_, call.sequence, {}, &routed_call::sequence);
   waiting_.insert(place, std::move(call));
+}
+
+void pool_queue::retry_stranded() {
+  for (; !stranded_.empty(); stranded_.pop_front())
+    add(std::move(stranded_.front()));
+}
+
+void pool_queue::hold(std::uint64_t client) {
+  if (held_.contains(client))
+    return;
+  auto calls = remove_waiting_if([client](const routed_call& call) { return call.client == client; });
+  held_count_ += calls.size();
+  held_[client].assign(std::move_iterator{calls.begin()}, std::move_iterator{calls.end()});
+}
+
+void pool_queue::release(std::uint64_t client) {
+  auto held = held_.extract(client);
+  if (!held)
+    return;
+  held_count_ -= held.mapped().size();
+  for (auto& call : held.mapped())
+    add(std::move(call));
 }
 
 void pool_queue::unpark() {
@@ -141,6 +219,9 @@ pool_queue::remove_waiting_if(const std::function<bool(const routed_call&)>& sel
   };
   remove_from(waiting_);
   remove_from(unsupported_);
+  remove_from(stranded_);
+  for (auto& [client, calls] : held_)
+    held_count_ -= remove_from(calls);
   for (auto& [node, one] : targets_)
     parked_ -= remove_from(one.parked);
   return removed;
@@ -149,21 +230,23 @@ pool_queue::remove_waiting_if(const std::function<bool(const routed_call&)>& sel
 // --- choosing nodes ------------------------------------------------------------------------------
 
 bool pool_queue::has_room(const target& node, const routed_call& call, time_point now) {
-  return node.is_ready && now >= node.paused_until && node.open < node.capacity + node.pace.allowance() &&
-         node.channel->has_room(call);
+  return node.is_ready && node.stall == pool_wire::Pool::NONE && now >= node.paused_until &&
+         node.open < node.capacity + node.pace.allowance() && node.channel->has_room(call);
+}
+
+bool pool_queue::is_avoided(const target& node, time_point now) const {
+  return (node.stall == pool_wire::Pool::OVERDUE || !node.breaker.allows_call(responses_, now)) &&
+         std::ranges::any_of(targets_, [](const auto& other) { return other.second.is_sound(); });
 }
 
 void pool_queue::send_first(std::deque<routed_call>& from, target& to, time_point now) {
   auto call = std::move(from.front());
   from.pop_front();
-  // Otherwise an overloaded pool would start each call just before its deadline, and finish none in time.
-  if (const auto left = call.deadline - now; left < 2 * to.known.latency && left < now - call.arrived) {
-    rejected_.emplace_back(
-        std::move(call), failure{errc::overloaded,
-                                 "all instances of " + quoted(name_) +
-                                     " were busy until too little time was left; the call was not executed"});
+  if (is_too_late(now - call.arrived, call.deadline - now, to.known.latency)) {
+    rejected_.emplace_back(std::move(call), failure{errc::overloaded, too_late_text(name_)});
     return;
   }
+  to.breaker.count_call(responses_, now);
   if (to.open++ == 0)
     to.pace.resume(now);
   ++open_;
@@ -198,21 +281,32 @@ void pool_queue::dispatch_unsupported(time_point now) {
       send_first(unsupported_, targets_.at(*node), now);
       continue;
     }
-    if (std::ranges::any_of(listed_, may_have_it))
+    if (has_ready_node(call.lacking))
       return;
-    const auto message = parse_envelope(call.body.view().substr(1)).value_or(actor_envelope{}).message_name;
-    failure why{errc::invalid_command,
-                "No node of the pool " + quoted(name_) + " has the message " + quoted(message) + "."};
-    rejected_.emplace_back(std::move(call), std::move(why));
+    // A call that cannot be decoded is more likely wrong than new, so it does not wait for a node that is down.
+    if ((call.undecodable.empty() || may_hear_more(now)) && std::ranges::any_of(listed_, may_have_it)) {
+      stranded_.push_back(std::move(call));
+    } else {
+      const auto message = parse_envelope(call.body.view().substr(1)).value_or(actor_envelope{}).message_name;
+      failure why{errc::invalid_command,
+                  call.undecodable.empty()
+                      ? "No node of the pool " + quoted(name_) + " has the message " + quoted(message) + "."
+                      : std::string{call.undecodable.view()}};
+      rejected_.emplace_back(std::move(call), std::move(why));
+    }
     unsupported_.pop_front();
   }
 }
 
 void pool_queue::dispatch_by_policy(time_point now, prng& random) {
   if (parked_ > 0)
-    for (auto& [node, one] : targets_)
-      for (; !one.parked.empty() && has_room(one, one.parked.front(), now); --parked_)
+    for (auto& [node, one] : targets_) {
+      for (; !one.parked.empty() && has_room(one, one.parked.front(), now) && !is_avoided(one, now);
+           --parked_)
         send_first(one.parked, one, now);
+      if (!one.parked.empty() && is_avoided(one, now))
+        unpark();
+    }
   if (waiting_.empty() || !policy_ || awaits_statuses(now))
     return;
   for (offer(now); !waiting_.empty() && !offered_.empty();) {
@@ -226,7 +320,8 @@ void pool_queue::dispatch_by_policy(time_point now, prng& random) {
       ++parked_;
     }
     picked.outstanding = node.open + node.parked.size() + node.other_load;
-    if (!is_pinning_ && !waiting_.empty() && !has_room(node, waiting_.front(), now))
+    if (!waiting_.empty() &&
+        (is_avoided(node, now) || (!is_pinning_ && !has_room(node, waiting_.front(), now))))
       offer(now);
   }
 }
@@ -234,7 +329,7 @@ void pool_queue::dispatch_by_policy(time_point now, prng& random) {
 void pool_queue::offer(time_point now) {
   offered_.clear();
   for (const auto& [node, one] : targets_)
-    if (is_pinning_ ? one.is_ready : has_room(one, waiting_.front(), now))
+    if ((is_pinning_ ? one.is_ready : has_room(one, waiting_.front(), now)) && !is_avoided(one, now))
       offered_.emplace_back(one.known).outstanding = one.open + one.parked.size() + one.other_load;
   if (offered_.empty() || std::ranges::equal(offered_, told_, {}, &balancers::candidate::node))
     return;
@@ -298,19 +393,22 @@ void pool_queue::close(node_id node, const sent_call& sent, const channel_result
     one.other_load = result->other_load;
   if (result != nullptr && result->fate == call_fate::refused) {
     one.paused_until = now + pause_after_refusal;
-    if (*is_singleton_ && sent.round == round_)
+    if (is_singleton_ == true && sent.round == round_)
       begin_round();
   }
   if (result != nullptr && result->fate != call_fate::finished)
     return;
-  const auto took = static_cast<double>((now - sent.sent_at).count());
-  const auto before = one.known.latency > duration{} ? static_cast<double>(one.known.latency.count()) : took;
-  one.known.latency =
-      std::max(duration{static_cast<std::int64_t>(recent_average(before, took))}, duration{1});
+  one.known.latency = recent_average(one.known.latency, now - sent.sent_at);
   const auto has_failed = result == nullptr || result->code == errc::unknown_outcome;
-  one.known.failures = recent_average(one.known.failures, has_failed ? 1 : 0);
-  if (!has_failed)
+  one.known.failures = recent_average(one.known.failures, has_failed ? 1.0 : 0.0);
+  if (has_failed) {
+    one.breaker.count_failure(std::ranges::none_of(
+        targets_, [node](const auto& other) { return other.first != node && other.second.is_sound(); }));
+  } else if (result->code == errc::ok || result->code == errc::precondition_failed) {
+    ++responses_;
+    one.breaker.count_response();
     one.pace.count_result(now, one.channel->round_trip());
+  }
 }
 
 void pool_queue::verify() const {

@@ -14,15 +14,13 @@ namespace {
 constexpr timer_tag pool_router_alarm{1};
 /// Calls that may have run at a node are given up after this much silence.
 constexpr duration node_given_up_after = std::chrono::seconds{10};
-/// A node that stops or has no majority returns the calls that have had no instance for this long.
+/// A node that stops, or misses other nodes, returns the calls that have had no instance for this long.
 constexpr duration unserved_for_max = std::chrono::milliseconds{400};
 constexpr duration survey_time_max = std::chrono::milliseconds{500};
 constexpr std::size_t surveys_max = 1'024;
 constexpr duration client_remembered_for = std::chrono::minutes{1};
 /// Deadlines that are closer together share a scan of all calls.
 constexpr duration expiry_resolution = std::chrono::milliseconds{2};
-/// Each pool may have this many calls, even if others have filled the router.
-constexpr std::size_t reserved_calls = 16;
 
 failure node_is_stopping() {
   return {errc::shutting_down, "this node is stopping; the call was not executed"};
@@ -30,6 +28,16 @@ failure node_is_stopping() {
 
 failure round_was_returned() {
   return {errc::no_quorum, "this node cannot route calls at the moment; the call was not executed"};
+}
+
+failure no_reachable_instance(const pool_queue& pool) {
+  return {errc::no_instance,
+          "no instance of " + quoted(pool.name()) +
+              " was reachable by the deadline; the call was not executed (see quorate pool list)"};
+}
+
+pool_result result_with(errc code, payload body) {
+  return {0, code, may_query_elsewhere(code) && code != errc::overloaded, false, std::move(body)};
 }
 
 }  // namespace
@@ -47,6 +55,7 @@ void pool_router::on(node_id, const admitted_calls& msg, out& o) {
   if (msg.calls.client != 0) {
     auto& caller = clients_[msg.calls.client];
     caller.heard_at = o.now();
+    caller.stays = msg.calls.stays;
     caller.is_awaited = !msg.calls.stays && !msg.calls.has_left;
     poll_at_ = std::min(poll_at_, o.now() + pool_poll_interval);
   }
@@ -86,7 +95,8 @@ void pool_router::admit(const admitted_calls& msg, const pool_request& request, 
 
 status pool_router::check_room(const routed_call& call) const {
   const auto own = call.pool->waiting_calls() + call.pool->open_calls();
-  if ((calls_ < setup_.limits.requests_max || own < std::min(reserved_calls, setup_.limits.requests_max)) &&
+  if ((calls_ < setup_.limits.requests_max ||
+       own < std::min(pool_reserved_calls, setup_.limits.requests_max)) &&
       (bytes_ + call.bytes() <= setup_.limits.bytes_max || own == 0))
     return std::nullopt;
   return failure{errc::overloaded,
@@ -124,13 +134,16 @@ void pool_router::settle(node_id node, sent_call sent, const channel_result& res
   call.pool->close(node, sent, &result, now);
   if (result.fate == call_fate::refused)
     return requeue(std::move(call), now);
-  if (result.fate == call_fate::unsupported && call.pool->is_singleton() == false) {
+  // With invalid_command, no handler has run. Another node's program may have the message, or other fields.
+  if (result.code == errc::invalid_command && call.pool->is_singleton() == false) {
     call.lacking.push_back(node);
+    if (result.fate == call_fate::finished)
+      call.undecodable = result.body;
     return requeue(std::move(call), now);
   }
   if (result.code == errc::ok || result.code == errc::precondition_failed ||
       result.code == errc::unknown_outcome)
-    finish(call, result.code, result.body, now);
+    finish(call, result_with(result.code, result.body), now);
   else
     fail(call, {result.code, std::string{result.body.view()}}, now);
 }
@@ -144,10 +157,10 @@ void pool_router::lose(node_id node, sent_call sent, std::string_view why, time_
   }
   const auto nodes = nodes_in(*view_->record);
   const auto name = nodes.contains(node) ? nodes.at(node)->name() : text(node);
-  finish(
-      call, errc::unknown_outcome,
-      payload{"the node " + name + " " + std::string{why} + "; the call may or may not have been executed"},
-      now);
+  finish(call,
+         result_with(errc::unknown_outcome, payload{"the node " + name + " " + std::string{why} +
+                                                    "; the call may or may not have been executed"}),
+         now);
 }
 
 void pool_router::requeue(routed_call call, time_point now) {
@@ -158,34 +171,40 @@ void pool_router::requeue(routed_call call, time_point now) {
 
 // --- results -------------------------------------------------------------------------------------
 
-void pool_router::finish(const routed_call& call, errc code, payload body, time_point now) {
+void pool_router::finish(const routed_call& call, pool_result result, time_point now) {
   ENSURE(calls_ > 0 && bytes_ >= call.bytes(), "a call is finished twice");
   --calls_;
   bytes_ -= call.bytes();
-  ++call.pool->figures.results[code];
+  ++call.pool->figures.results[result.code];
   call.pool->figures.time += now - call.arrived;
-  respond(call,
-          {call.id, code, may_query_elsewhere(code) && code != errc::overloaded, false, std::move(body)});
+  respond(call, std::move(result));
 }
 
 void pool_router::fail(const routed_call& call, const failure& why, time_point now) {
   if (!call.may_have_run)
-    return finish(call, why.code, payload{why.message}, now);
-  finish(call, errc::unknown_outcome,
-         payload{"the call may have been executed by a node that has failed, and could not be repeated (" +
-                 std::string{to_string(why.code)} + ")"},
-         now);
+    return finish(call, result_with(why.code, payload{why.message}), now);
+  finish(
+      call,
+      result_with(
+          errc::unknown_outcome,
+          payload{"the call may have been executed by a node that has failed, and could not be repeated (" +
+                  std::string{to_string(why.code)} + ")"}),
+      now);
 }
 
 void pool_router::refuse(const routed_call& call, const failure& why) {
-  respond(call, {call.id, why.code, may_query_elsewhere(why.code) && why.code != errc::overloaded, false,
-                 payload{why.message}});
+  respond(call, result_with(why.code, payload{why.message}));
 }
 
 void pool_router::respond(const routed_call& call, pool_result result) {
   if (call.client == 0)
     return replies_.list.push_back({token{call.id}, result.code, std::move(result.body)});
+  result.id = call.id;
   result.is_unordered = call.pool != nullptr && call.pool->is_singleton() == false;
+  // An instance would try again until its drain is over.
+  if (result.code == errc::shutting_down && call.user.starts_with(pool_prefix) && call.pool != nullptr &&
+      call.pool->nodes() == std::vector{setup_.self})
+    result.is_returned = false;
   if (result.is_returned) {
     auto& caller = clients_[call.client];
     caller.returned_round = std::max(caller.returned_round, call.client_round);
@@ -222,6 +241,23 @@ void pool_router::on(node_id, const service_drains& msg, out& o) {
   if (stage_ == stage::serving)
     o.send_now(setup_.self, pool_results{0, true});
   stage_ = std::max(stage_, msg.is_done ? stage::closing : stage::draining);
+  finish_turn(o);
+}
+
+void pool_router::on(node_id, const pool_start_failed& msg, out& o) {
+  auto& pool = pools_.at(msg.pool);
+  use(pool, o.now());
+  pool.watched_since = pool.watched_since.value_or(o.now());
+  finish_turn(o);
+}
+
+void pool_router::on(node_id, const client_backlog& msg, out& o) {
+  for (auto& [name, pool] : pools_) {
+    if (msg.is_full)
+      pool.hold(msg.client);
+    else
+      pool.release(msg.client);
+  }
   finish_turn(o);
 }
 
@@ -281,7 +317,7 @@ void pool_router::poll(time_point now) {
              (calls_ == 0 || one.second.returned_round == 0);
     });
   poll_at_ = is_in_use || !clients_.empty() ? now + pool_poll_interval : time_point::max();
-  show_figures();
+  show_figures(now);
 }
 
 void pool_router::abandon_silent(time_point now) {
@@ -302,14 +338,33 @@ void pool_router::return_unserved(pool_queue& pool, time_point now) {
   if (pool.waiting_calls() == 0 || pool.has_ready_node())
     return pool.unserved_since.reset();
   pool.unserved_since = pool.unserved_since.value_or(now);
-  if (now - *pool.unserved_since < unserved_for_max || (stage_ == stage::serving && view_->majority))
+  if (now - *pool.unserved_since < unserved_for_max)
     return;
+  if (stage_ == stage::serving && view_->majority)
+    return return_unreachable(pool, now);
   const auto why = stage_ != stage::serving
                        ? node_is_stopping()
                        : failure{errc::no_quorum, "this node reaches neither a majority nor an instance of " +
                                                       quoted(pool.name()) + "; the call was not executed"};
   for (const auto& call : pool.remove_waiting_if([](const routed_call&) { return true; }))
     fail(call, why, now);
+}
+
+void pool_router::return_unreachable(pool_queue& pool, time_point now) {
+  if (!pool.has_silent_node(now))
+    return;
+  const auto may_move_on = [&](const routed_call& call) {
+    const auto caller = clients_.find(call.client);
+    return caller != clients_.end() && !caller->second.stays && !call.may_have_run &&
+           now - call.arrived >= unserved_for_max;
+  };
+  const auto hand_back = [&](const std::function<bool(const routed_call&)>& selected) {
+    for (const auto& call : pool.remove_waiting_if(selected))
+      finish(call, {0, errc::no_instance, true, false, payload{no_reachable_instance(pool).message}}, now);
+  };
+  hand_back(may_move_on);
+  // No call may overtake a returned one of its round.
+  hand_back([this](const routed_call& call) { return !call.may_have_run && is_round_returned(call); });
 }
 
 void pool_router::expire(time_point now) {
@@ -322,12 +377,10 @@ void pool_router::expire(time_point now) {
   for (auto& [name, pool] : pools_)
     for (const auto& call : pool.remove_waiting_if(is_late))
       fail(call,
-           pool.has_ready_node()
+           pool.has_ready_node(call.lacking)
                ? failure{errc::overloaded, "all instances of " + quoted(name) +
                                                " were busy until the deadline; the call was not executed"}
-               : failure{errc::no_instance, "no instance of " + quoted(name) +
-                                                " was reachable by the deadline; the call was not executed "
-                                                "(see quorate pool list)"},
+               : no_reachable_instance(pool),
            now);
   for (auto& [node, channel] : channels_)
     for (auto& sent : channel.abandon_if([&](const sent_call& one) { return is_late(one.call); }))
@@ -335,12 +388,14 @@ void pool_router::expire(time_point now) {
   expire_at_ = std::max(next, now + expiry_resolution);
 }
 
-void pool_router::show_figures() {
+void pool_router::show_figures(time_point now) {
   std::map<std::string, routed_pool_figures> all;
   for (const auto& [name, pool] : pools_) {
     auto& figures = all[name] = pool.figures;
     figures.waiting = pool.waiting_calls();
     figures.open = pool.open_calls();
+    figures.runs_nowhere = pool.watched_since && now - *pool.watched_since >= setup_.suspect_after &&
+                           !pool.has_running_instance(now);
   }
   setup_.shared->show_routed(std::move(all));
 }

@@ -17,19 +17,22 @@ namespace quorate {
 class pool_router {
 public:
   using out = outbox<channel_calls, pool_results, client_replies>;
-  using handles = messages<admitted_calls, channel_results, survey_pools, service_drains, pool_router_view>;
+  using handles = messages<admitted_calls, channel_results, survey_pools, service_drains, pool_router_view,
+                           pool_start_failed, client_backlog>;
   static constexpr role_kind kind = role_kind::pool_router;
 
   explicit pool_router(pool_role_setup setup);
   pool_router(const pool_router&) = delete;  // its parts refer to one another
   pool_router& operator=(const pool_router&) = delete;
 
-  void start(out&) { show_figures(); }
+  void start(out& o) { show_figures(o.now()); }
   void on(node_id from, const admitted_calls& msg, out& o);
   void on(node_id from, const channel_results& msg, out& o);
   void on(node_id from, const survey_pools& msg, out& o);
   void on(node_id from, const service_drains& msg, out& o);
   void on(node_id from, const pool_router_view& msg, out& o);
+  void on(node_id from, const pool_start_failed& msg, out& o);
+  void on(node_id from, const client_backlog& msg, out& o);
   void on(timer_tag tag, out& o);
 
   void verify() const;
@@ -44,6 +47,7 @@ private:
   struct client {
     std::uint64_t returned_round = 0;
     time_point heard_at{};
+    bool stays = false;       ///< see pool_requests
     bool is_awaited = false;  ///< a drain waits until it has left
   };
   struct survey {
@@ -59,7 +63,7 @@ private:
   void lose(node_id node, sent_call sent, std::string_view why, time_point now);
   void requeue(routed_call call, time_point now);
   /// Ends a call that `admit` has counted.
-  void finish(const routed_call& call, errc code, payload body, time_point now);
+  void finish(const routed_call& call, pool_result result, time_point now);
   /// The same for one that has not run at the node that had it last. The client may try another node after some codes.
   void fail(const routed_call& call, const failure& why, time_point now);
   /// Responds to a call that has not run.
@@ -70,9 +74,11 @@ private:
   void poll(time_point now);
   void abandon_silent(time_point now);
   void return_unserved(pool_queue& pool, time_point now);
+  /// Returns the calls of clients that have another node, which may reach the instances.
+  void return_unreachable(pool_queue& pool, time_point now);
   void expire(time_point now);
   void answer_surveys(time_point now);
-  void show_figures();
+  void show_figures(time_point now);
   /// Ends every handler: sends what is ready, and sets the timer.
   void finish_turn(out& o);
 

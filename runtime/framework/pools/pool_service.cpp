@@ -2,6 +2,7 @@
 #include "runtime/framework/pools/pool_service.hpp"
 
 #include "actors/wording.hpp"
+#include "runtime/framework/pools/pool_survey.hpp"
 #include "runtime/framework/replicated/actor_request.hpp"
 
 #include <algorithm>
@@ -16,6 +17,8 @@ constexpr timer_tag pool_service_tick{1};
 constexpr duration router_forgotten_after = std::chrono::seconds{30};
 /// A node takes this many times the calls that one router holds.
 constexpr std::size_t routers_served_in_full = 4;
+/// A pool whose calls have fewer bytes gets one more, even if others have filled the node.
+constexpr std::size_t pool_reserved_bytes = std::size_t{1} << 20;
 
 }  // namespace
 
@@ -41,9 +44,10 @@ void pool_service::on(node_id from, const channel_calls& msg, out& o) {
   finish_turn(o);
 }
 
-bool pool_service::has_room() const {
-  return passed_.size() < routers_served_in_full * setup_.limits.requests_max &&
-         bytes_ + held_bytes_ < setup_.limits.bytes_max;
+bool pool_service::has_room(const hosted_pool& pool) const {
+  return (passed_.size() < routers_served_in_full * setup_.limits.requests_max &&
+          bytes_ + held_bytes_ < setup_.limits.bytes_max) ||
+         (pool.load < pool_reserved_calls && pool.bytes < pool_reserved_bytes);
 }
 
 void pool_service::accept(node_id router, router_session& session, const channel_call& call,
@@ -55,64 +59,102 @@ void pool_service::accept(node_id router, router_session& session, const channel
   auto& pool = found->second;
   auto& own = session.pools[pool.index];
   const auto is_in_turn = !pool.is_singleton() || (call.lease == pool.term && call.round > own.refused_round);
-  if (!pool.is_open || !is_in_turn || !has_room()) {
+  if (!pool.is_open || !is_in_turn || !has_room(pool)) {
     own.refused_round = std::max(own.refused_round, call.round);
     return session.finish({call.number, call_fate::refused, errc::ok, {}, pool.load - own.load});
   }
   ++pool.load;
   ++own.load;
+  pool.bytes += call.body.size();
   bytes_ += call.body.size();
   passed_.emplace(++calls_, passed_call{router, session.boot(), call.number, &pool, call.body.size()});
   orders_.calls.push_back({calls_, pool.index, pool.term,
                            lease_now + std::chrono::milliseconds{call.timeout_ms}, call.user, call.body});
 }
 
-void pool_service::on(node_id, const instance_reports& msg, out& o) {
-  for (auto result : msg.results) {
-    const auto entry = passed_.extract(result.number);
-    ENSURE(entry, "the supervisor reports a call that it does not have");
-    const auto& call = entry.mapped();
-    --call.pool->load;
-    bytes_ -= call.bytes;
-    call.pool->completed += result.fate == call_fate::finished ? 1 : 0;
-    auto& session = sessions_.at(call.router);
-    if (session.boot() != call.router_boot)
-      continue;
-    result.number = call.number;
-    result.other_load = call.pool->load - --session.pools[call.pool->index].load;
-    session.finish(std::move(result));
+void pool_service::take_result(channel_result result) {
+  const auto entry = passed_.extract(result.number);
+  ENSURE(entry, "the supervisor reports a call that it does not have");
+  const auto& call = entry.mapped();
+  auto& pool = *call.pool;
+  --pool.load;
+  pool.load_at_stop -= result.number <= calls_at_stop_ ? 1 : 0;
+  pool.bytes -= call.bytes;
+  bytes_ -= call.bytes;
+  if (result.fate == call_fate::finished) {
+    ++pool.completed;
+    if (result.code == errc::unknown_outcome)
+      ++pool.failed_calls_in_a_row;
+    else if (result.code == errc::ok || result.code == errc::precondition_failed)
+      pool.failed_calls_in_a_row = 0;
   }
+  auto& session = sessions_.at(call.router);
+  if (session.boot() != call.router_boot)
+    return;
+  result.number = call.number;
+  result.other_load = pool.load - --session.pools[pool.index].load;
+  session.finish(std::move(result));
+}
+
+void pool_service::take_change(const instance_reports::change& change, out& o) {
+  const auto& [index, term, counts] = change;
+  auto& pool = hosted_at(index);
+  has_news_ = true;
+  if (counts.killed > 0)
+    pool.killed[term] = counts.killed;
+  else
+    pool.killed.erase(term);
+  if (pool.is_singleton())
+    leases_.set_stuck(index, pool.is_stuck());
+  if (term != pool.term)
+    return;
+  if (counts.running > 0)
+    pool.starting_since.reset();
+  if (pool.starting_since && !pool.is_singleton() && counts.failures > pool.counts.failures)
+    o.send_now(setup_.self, pool_start_failed{pool.known->name});
+  pool.counts = counts;
+  pool.is_open = pool.is_open && !counts.is_closed;
   const auto lease_now = setup_.shared->lease_clock(o.now());
-  for (const auto& [index, term, counts] : msg.changes) {
-    auto& pool = hosted_at(index);
-    if (term != pool.term)
-      continue;
-    pool.counts = counts;
-    pool.is_open = pool.is_open && !counts.is_closed;
-    has_news_ = true;
-    if (pool.is_singleton() && counts.is_closed)
-      leases_.close(index, lease_now);
-    if (pool.is_singleton() && counts.has_ended)
-      leases_.release(index, lease_now);
-    if (counts.has_ended)
-      end_term(pool);
-  }
-  if (has_news_)
-    steer(lease_now);
+  const auto is_over = counts.has_ended || counts.has_given_up;
+  if (pool.is_singleton() && counts.is_closed)
+    leases_.close(index, lease_now);
+  if (pool.is_singleton() && is_over)
+    leases_.release(index, lease_now);
+  if (is_over)
+    end_term(pool);
+}
+
+void pool_service::on(node_id, const instance_reports& msg, out& o) {
+  for (const auto& result : msg.results)
+    take_result(result);
+  for (const auto& change : msg.changes)
+    take_change(change, o);
+  if (has_news_ || is_stopping_)
+    steer(setup_.shared->lease_clock(o.now()));
   finish_turn(o);
 }
 
 // --- terms ---------------------------------------------------------------------------------------
 
+bool pool_service::hosted_pool::is_stuck() const {
+  std::size_t count = 0;
+  for (const auto& [of_term, instances] : killed)
+    count += instances;
+  return count > known->options.instances;
+}
+
 pool_service::hosted_pool& pool_service::hosted_at(std::size_t index) {
   return pools_.at(setup_.shared->pools.at(index).name);
 }
 
-void pool_service::begin_term(hosted_pool& pool, std::uint64_t term, time_point valid_until) {
+void pool_service::begin_term(hosted_pool& pool, std::uint64_t term, time_point valid_until,
+                              time_point lease_now) {
   ENSURE(pool.term == 0 && term != 0, "the pool " + pool.known->name + " is started twice");
   pool.term = term;
   pool.is_open = has_news_ = true;
   ++pool.terms;
+  if (pool.is_singleton() || pool.terms == 1)
+    pool.starting_since = lease_now;
   pool.earlier_failures += std::exchange(pool.counts.failures, 0);
   orders_.changes.push_back({instance_orders::action::start, pool.index, term, valid_until});
 }
@@ -121,7 +163,16 @@ void pool_service::end_term(hosted_pool& pool) {
   pool.term = 0;
   pool.is_open = false;
   pool.counts.running = 0;
+  pool.starting_since.reset();
   has_news_ = true;
+}
+
+bool pool_service::is_still_needed(const hosted_pool& pool, time_point lease_now) const {
+  return is_stopping_ && !pool.has_other_node &&
+         lease_now < stopping_since_ + pool.known->options.drain / 2 &&
+         std::ranges::any_of(pools_, [&](const auto& other) {
+           return &other.second != &pool && other.second.load_at_stop > 0;
+         });
 }
 
 void pool_service::steer(time_point lease_now) {
@@ -132,8 +183,10 @@ void pool_service::steer(time_point lease_now) {
   leases_.seek(is_serving, view_ ? view_->record->numbers_from() : 0);
   for (auto& [name, pool] : pools_) {
     if (is_serving && pool.term == 0 && !pool.is_singleton()) {
-      begin_term(pool, pool.terms + 1, time_point::max());
-    } else if (!is_serving && std::exchange(pool.is_open, false)) {
+      begin_term(pool, pool.terms + 1, time_point::max(), lease_now);
+    } else if (!is_serving && pool.is_open && !is_still_needed(pool, lease_now)) {
+      pool.is_open = false;
+      has_news_ = true;
       orders_.changes.push_back({instance_orders::action::stop, pool.index, pool.term});
       if (pool.is_singleton())
         leases_.close(pool.index, lease_now);
@@ -157,7 +210,7 @@ void pool_service::follow_leases(out& o) {
     if (change.is_new) {
       o.note(severity::info, "starting the singleton " + quoted(pool.known->name) + " with token " +
                                  std::to_string(change.token));
-      begin_term(pool, change.token, change.valid_until);
+      begin_term(pool, change.token, change.valid_until, setup_.shared->lease_clock(o.now()));
       continue;
     }
     ENSURE(change.token == pool.term, "a lease has outlived its term");
@@ -171,13 +224,32 @@ void pool_service::follow_leases(out& o) {
 }
 
 void pool_service::on(node_id, const pool_service_view& msg, out& o) {
-  view_ = msg.view;
+  has_news_ = std::exchange(view_, msg.view) == nullptr;
+  std::map<std::string, std::vector<node_id>> advertised;
+  if (!pools_.empty())
+    advertised = advertised_pools(*view_->record);
+  for (auto& [name, pool] : pools_) {
+    auto& nodes = advertised[name];
+    std::erase(nodes, setup_.self);
+    pool.has_other_node = !nodes.empty();
+    std::erase_if(nodes, [this](node_id node) {
+      const auto known = view_->health.find(node);
+      return (known != view_->health.end() && !known->second.reachable) || view_->map->is_draining(node);
+    });
+    if (pool.is_singleton())
+      leases_.set_nodes(pool.index, std::move(nodes));
+  }
   steer(setup_.shared->lease_clock(o.now()));
   finish_turn(o);
 }
 
 void pool_service::on(node_id, const drain_pools&, out& o) {
-  is_stopping_ = true;
+  if (!std::exchange(is_stopping_, true)) {
+    stopping_since_ = setup_.shared->lease_clock(o.now());
+    calls_at_stop_ = calls_;
+    for (auto& [name, pool] : pools_)
+      pool.load_at_stop = pool.load;
+  }
   o.send_now(setup_.self, service_drains{});
   steer(setup_.shared->lease_clock(o.now()));
   finish_turn(o);
@@ -211,6 +283,9 @@ pool_wire::Pool pool_service::describe(const hosted_pool& pool) const {
   status.set_restarts(pool.earlier_failures + pool.counts.failures);
   status.set_last_failure(pool.counts.last_failure);
   status.set_failures_in_a_row(pool.counts.failures_in_a_row);
+  status.set_stall(static_cast<pool_wire::Pool::Stall>(pool.counts.stall));
+  status.set_stuck(pool.is_stuck());
+  status.set_failed_calls_in_a_row(pool.failed_calls_in_a_row);
   return status;
 }
 
@@ -230,17 +305,30 @@ void pool_service::show_figures() const {
   std::map<std::string, hosted_pool_figures> all;
   for (const auto& [name, pool] : pools_) {
     const auto status = describe(pool);
-    all[name] = {pool.is_singleton(), status.instances(),
-                 status.running(),    std::uint64_t{status.running()} * status.concurrency(),
-                 pool.load,           pool.completed,
-                 status.restarts(),   pool.is_singleton() ? pool.terms : 0};
+    all[name] = {pool.is_singleton(),
+                 status.instances(),
+                 status.running(),
+                 std::uint64_t{status.running()} * status.concurrency(),
+                 pool.load,
+                 pool.completed,
+                 status.restarts(),
+                 pool.is_singleton() ? pool.terms : 0,
+                 pool.starting_since || (!view_ && !pool.is_singleton()),
+                 pool.counts.failures > 0,
+                 pool.is_start_overdue};
   }
   setup_.shared->show_hosted(std::move(all));
 }
 
 void pool_service::on(timer_tag, out& o) {
   has_timer_ = false;
-  leases_.step(setup_.shared->lease_clock(o.now()));
+  const auto lease_now = setup_.shared->lease_clock(o.now());
+  leases_.step(lease_now);
+  for (auto& [name, pool] : pools_)
+    pool.is_start_overdue =
+        pool.starting_since && lease_now - *pool.starting_since >= pool.known->options.handler_timeout;
+  if (is_stopping_)
+    steer(lease_now);
   for (auto& [router, session] : sessions_)
     if (o.now() - session.heard_at() > router_forgotten_after)
       session.forget_calls();
@@ -250,7 +338,7 @@ void pool_service::on(timer_tag, out& o) {
 
 void pool_service::finish_turn(out& o) {
   follow_leases(o);
-  if (!orders_.changes.empty() || !orders_.calls.empty())
+  if (!orders_.empty())
     setup_.shared->order(std::exchange(orders_, {}));
   auto has_calls = !passed_.empty();
   held_bytes_ = 0;
@@ -268,7 +356,11 @@ void pool_service::finish_turn(out& o) {
     has_drained_ = true;
     o.send_now(setup_.self, service_drains{true});
   }
-  const auto has_work = has_calls || leases_.has_singletons() || is_stopping_ != has_drained_;
+  const auto is_starting = [](const auto& one) {
+    return one.second.starting_since && !one.second.is_start_overdue;
+  };
+  const auto has_work = has_calls || std::ranges::any_of(pools_, is_starting) || leases_.has_singletons() ||
+                        is_stopping_ != has_drained_;
   if (has_work && !std::exchange(has_timer_, true))
     o.set_timer(pool_service_tick, lease_keeper::interval);
 }

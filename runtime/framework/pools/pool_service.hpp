@@ -16,11 +16,11 @@ namespace quorate {
 
 /// Decides when a pool's instances run, and passes calls to the supervisor, which runs them in the program's actor system.
 /// Invariants: a call is passed on at most once, and never after a refusal. A singleton's call is passed on only under the lease that
-/// it names. A lease is released only after its instances have exited, or after it has run out.
+/// it names. A lease is released only after its instances have exited or failed, or after it has run out.
 /// Durability: it saves nothing. It ignores calls for its earlier boots.
 class pool_service {
 public:
-  using out = outbox<channel_results, client_requests, service_drains>;
+  using out = outbox<channel_results, client_requests, service_drains, pool_start_failed>;
   using handles = messages<channel_calls, instance_reports, lease_reply, pool_service_view, drain_pools>;
   static constexpr role_kind kind = role_kind::pool_service;
 
@@ -49,7 +49,16 @@ private:
     std::uint64_t completed = 0;
     std::uint64_t earlier_failures = 0;
     std::uint64_t terms = 0;
+    std::size_t bytes = 0;           ///< of `load`
+    std::uint32_t load_at_stop = 0;  ///< the calls that were open when the node began to stop, and still are
+    std::uint32_t failed_calls_in_a_row = 0;
+    std::map<std::uint64_t, std::uint32_t> killed = {};  ///< instance_counts::killed by term
+    bool has_other_node = false;
+    std::optional<time_point> starting_since = {};  ///< see hosted_pool_figures::is_starting
+    bool is_start_overdue = false;
 
+    /// Whether so many instances are stuck in handlers that no further one starts.
+    [[nodiscard]] bool is_stuck() const;
     [[nodiscard]] bool is_singleton() const { return known->is_singleton == true; }
   };
   /// A call that the supervisor has.
@@ -62,10 +71,14 @@ private:
   };
 
   void accept(node_id router, router_session& session, const channel_call& call, time_point lease_now);
-  [[nodiscard]] bool has_room() const;
+  [[nodiscard]] bool has_room(const hosted_pool& pool) const;
+  void take_result(channel_result result);
+  void take_change(const instance_reports::change& change, out& o);
   [[nodiscard]] hosted_pool& hosted_at(std::size_t index);
-  void begin_term(hosted_pool& pool, std::uint64_t term, time_point valid_until);
+  void begin_term(hosted_pool& pool, std::uint64_t term, time_point valid_until, time_point lease_now);
   void end_term(hosted_pool& pool);
+  /// Whether a pool that no other node has stays open during a stop, because another pool's calls may need it.
+  [[nodiscard]] bool is_still_needed(const hosted_pool& pool, time_point lease_now) const;
   /// Starts or stops the pools, as the view and a drain require.
   void steer(time_point lease_now);
   void follow_leases(out& o);
@@ -87,7 +100,9 @@ private:
   std::uint64_t calls_ = 0;
   std::uint64_t statuses_ = 0;
   bool is_stopping_ = false;  ///< the process
-  bool is_leaving_ = false;   ///< also while the node is being removed
+  time_point stopping_since_{};
+  std::uint64_t calls_at_stop_ = 0;
+  bool is_leaving_ = false;  ///< also while the node is being removed
   bool has_drained_ = false;
   bool has_timer_ = false;
 

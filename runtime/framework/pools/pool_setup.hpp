@@ -4,6 +4,7 @@
 #pragma once
 
 #include "actors/link_account.hpp"
+#include "actors/wording.hpp"
 #include "balancers/contract.hpp"
 #include "runtime/framework/replicated/pool_interface.hpp"
 #include "runtime/messages/edge_limits.hpp"
@@ -60,6 +61,14 @@ struct pool_role_setup {
   }
 };
 
+/// The error of a call that `is_too_late`.
+[[nodiscard]] inline std::string too_late_text(std::string_view pool) {
+  return "all instances of " + quorate::quoted(pool) +
+         " were busy until too little time was left; the call was not executed";
+}
+
+/// Each pool may have this many calls at a router and at a node, even if others have filled them.
+inline constexpr std::size_t pool_reserved_calls = 16;
 /// Earlier than any clock's time, and safe to subtract from one.
 inline constexpr time_point long_ago = time_point::min() / 2;
 inline constexpr duration pool_poll_interval = std::chrono::milliseconds{200};

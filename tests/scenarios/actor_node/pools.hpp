@@ -13,6 +13,10 @@
 #include <quorate/process.hpp>
 #include <quorate/quorate.hpp>
 
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
 #include <cstdio>
 #include <cstdlib>
 #include <fstream>
@@ -21,7 +25,8 @@
 struct Work {
   std::string id;
   std::string key;
-  std::string how;  ///< "reject", "throw", or "hold" until the file "release" exists
+  std::string
+      how;  ///< "reject", "throw", "inspect" for the inheritable sockets, or "hold" until the file "release" exists
   QUORATE_FIELDS(Work, id, key, how)
 };
 struct Again {
@@ -95,12 +100,22 @@ inline Done log_execution(const std::string& kind, const std::string& id, const 
   return {context.node(), context.user(), context.token()};
 }
 
+inline std::uint64_t inheritable_sockets() {
+  std::uint64_t count = 0;
+  for (auto descriptor = STDERR_FILENO + 1; descriptor < 1'024; ++descriptor)
+    if (struct stat about{}; ::fstat(descriptor, &about) == 0 && S_ISSOCK(about.st_mode))
+      count += (::fcntl(descriptor, F_GETFD) & FD_CLOEXEC) == 0 ? 1 : 0;
+  return count;
+}
+
 inline caf::result<Done> run_work(const Work& work, const instance_context& context) {
   auto done = log_execution("work", work.id, context);
   if (work.how == "reject")
     return quorate::reject_call("This work is refused.");
   if (work.how == "throw")
     throw std::runtime_error{"a bug"};
+  if (work.how == "inspect")
+    done.token = inheritable_sockets();
   // Keeps calls open for long enough that faults hit some.
   do
     std::this_thread::sleep_for(10ms);
@@ -109,6 +124,10 @@ inline caf::result<Done> run_work(const Work& work, const instance_context& cont
 }
 
 inline worker::handle::behavior_type work(const instance_context& context) {
+  while (std::filesystem::exists("slow-" + context.node()))
+    std::this_thread::sleep_for(10ms);
+  if (std::filesystem::exists("broken-" + context.node()))
+    throw std::runtime_error{"no device"};
   return {[=](const Work& work) { return run_work(work, context); },
           [=](const Again& again) { return log_execution("again", again.id, context); }};
 }

@@ -50,12 +50,12 @@ void append_checks(std::string& body, const std::vector<health_check>& all) {
   body += "]}";
 }
 
-/// With `?shards=rollout`, a fault that most nodes share is only a warning. With `?shards=restored`, a warning is a
+/// With `?shards=rollout`, a fault that most nodes share is only a warning. With `?shards=restored`, the shards' warning is a
 /// fault. These are values and not parameters because earlier versions then apply the plain `?shards`.
 void apply_probe_mode(std::string_view mode, health_check& check) {
   if (mode == "rollout" && check.shared) {
     check.warning = std::exchange(check.fault, {});
-  } else if (mode == "restored" && check.fault.empty()) {
+  } else if (mode == "restored" && check.name == "shards" && check.fault.empty()) {
     check.fault = std::exchange(check.warning, {});
     check.why = errc::not_caught_up;
   }
@@ -78,8 +78,11 @@ http_answer health_answer(const page_request& asked, const edge_backend& node, b
     return value != nullptr && spelling::parse_flag(*value).value_or(true);
   };
   auto all = checks_of(node, alive);
-  if (!alive && node.monitor != nullptr && is_set("shards"))
+  if (!alive && node.monitor != nullptr && is_set("shards")) {
     all.push_back(node.monitor->shard_check());
+    if (auto pools = node.monitor->pool_check())
+      all.push_back(std::move(*pools));
+  }
   if (const auto* mode = asked.query.find("shards"))
     for (auto& check : all)
       apply_probe_mode(*mode, check);

@@ -27,7 +27,10 @@ nlohmann::ordered_json pool_node_json(const pool_wire::Survey::Node& node) {
                                {"completed", pool.completed()},
                                {"restarts", pool.restarts()},
                                {"failures_in_a_row", pool.failures_in_a_row()},
-                               {"last_failure", pool.last_failure()}};
+                               {"last_failure", pool.last_failure()},
+                               {"failed_calls_in_a_row", pool.failed_calls_in_a_row()},
+                               {"hanging", pool.stall() == pool_wire::Pool::OVERDUE},
+                               {"stuck", pool.stuck()}};
   if (pool.lease() != 0)
     entry["token"] = pool.lease();
   return entry;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/framework/pools/instances/pool_definition.hpp"
 
-#include "runtime/framework/pools/instances/supervisor_inbox.hpp"
+#include "runtime/framework/handles/call_sender.hpp"
 
 #include <caf/local_actor.hpp>
 
@@ -9,9 +9,7 @@ namespace quorate {
 
 std::string instance_state::current_user() const {
   const auto* element = self != nullptr ? self->current_mailbox_element() : nullptr;
-  const auto* sender = element != nullptr && element->sender
-                           ? dynamic_cast<const call_sender*>(element->sender->get())
-                           : nullptr;
+  const auto* sender = element != nullptr ? call_sender::of(element->sender) : nullptr;
   return sender != nullptr ? sender->user() : std::string{};
 }
 

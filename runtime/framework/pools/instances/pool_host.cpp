@@ -56,18 +56,40 @@ struct pool_host::shared_state {
 
   std::mutex mutex;  ///< guards the rest
   std::condition_variable changed;
-  supervisor_inbox supervisor;  ///< null without instances, and once closed
+  /// Detached pools have a supervisor with a thread, so that handlers which occupy the scheduler do not hold them up. Each is null
+  /// without such pools, and once closed.
+  supervisor_inbox scheduled;
+  supervisor_inbox detached;
   bool is_drained = false;
   pool_figures figures;
 
-  /// Returns whether there is a supervisor.
-  bool tell(supervisor_event event) {
+  std::vector<bool> is_detached;  ///< by pool; constant
+
+  /// Returns whether there is such a supervisor.
+  bool tell(bool to_detached, supervisor_event event) {
     std::unique_lock lock{mutex};
-    const auto to = supervisor;
+    const auto to = to_detached ? detached : scheduled;
     lock.unlock();
     if (to.supervisor)
       to.push(std::move(event));
     return static_cast<bool>(to.supervisor);
+  }
+
+  void pass_on(instance_orders orders) {
+    instance_orders others;
+    const auto move_detached = [this](auto& from, auto& to) {
+      const auto is_moved = [this](const auto& order) { return static_cast<bool>(is_detached[order.pool]); };
+      if (std::ranges::all_of(from, is_moved))
+        return from.swap(to);
+      std::ranges::copy_if(from, std::back_inserter(to), is_moved);
+      std::erase_if(from, is_moved);
+    };
+    move_detached(orders.changes, others.changes);
+    move_detached(orders.calls, others.calls);
+    if (!orders.empty())
+      tell(false, std::move(orders));
+    if (!others.empty())
+      tell(true, std::move(others));
   }
 
   std::shared_ptr<backend> connect(const std::string& principal,
@@ -85,8 +107,10 @@ struct pool_host::shared_state {
 
 pool_host::pool_host(pool_host_setup setup)
     : setup_(std::move(setup)), shared_(std::make_shared<shared_state>()) {
-  for (const auto& pool : setup_.roles.pools)
+  for (const auto& pool : setup_.roles.pools) {
     shared_->figures.routed.try_emplace(pool.name);
+    shared_->is_detached.push_back(setup_.has_threads && pool.options.detached);
+  }
   if (std::ranges::none_of(setup_.roles.pools, &known_pool::is_hosted))
     return;
   uses_process_system_ = setup_.system == nullptr;
@@ -116,7 +140,10 @@ pool_host::pool_host(pool_host_setup setup)
     return !shared->is_closed && shared->links.is_refused(principal);
   };
   own.connect = std::bind_front(&shared_state::connect, shared_);
-  shared_->supervisor = spawn_supervisor(*setup_.system, std::move(own));
+  for (std::size_t pool = 0; pool < own.pools.size(); ++pool)
+    if (auto& supervisor = shared_->is_detached[pool] ? shared_->detached : shared_->scheduled;
+        own.pools[pool].is_hosted && !supervisor.supervisor)
+      supervisor = spawn_supervisor(*setup_.system, own, shared_->is_detached[pool]);
 }
 
 pool_host::~pool_host() {
@@ -135,7 +162,7 @@ std::shared_ptr<const pool_setup> pool_host::attach(pool_node_links links) {
     shared_->links = std::move(links);
   }
   auto roles = setup_.roles;
-  roles.order = [shared = shared_](instance_orders orders) { shared->tell(std::move(orders)); };
+  roles.order = [shared = shared_](instance_orders orders) { shared->pass_on(std::move(orders)); };
   roles.show_routed = [shared = shared_](auto figures) {
     const std::lock_guard lock{shared->mutex};
     shared->figures.routed = std::move(figures);
@@ -180,9 +207,10 @@ void pool_host::close() {
   links_lock.unlock();
   for (const auto& session : sessions)
     session->close();
-  shared_->tell(close_supervisor{});
+  for (const auto is_detached : {false, true})
+    shared_->tell(is_detached, close_supervisor{});
   const std::lock_guard lock{shared_->mutex};
-  shared_->supervisor = {};
+  shared_->scheduled = shared_->detached = {};
 }
 
 pool_figures pool_host::figures() const {
@@ -209,7 +237,7 @@ void pool_host::abandon(std::string_view singleton, std::function<void(caf::acto
   const auto& pools = setup_.roles.pools;
   const auto found = std::ranges::find(pools, singleton, &known_pool::name);
   const abandon_instance event{static_cast<std::size_t>(found - pools.begin()), std::move(done)};
-  if (found == pools.end() || !shared_->tell(event))
+  if (found == pools.end() || !shared_->tell(shared_->is_detached[event.pool], event))
     event.done(nullptr);
 }
 

@@ -4,8 +4,10 @@
 #include "actors/ensure.hpp"
 #include "actors/limits.hpp"
 #include "actors/wording.hpp"
+#include "runtime/framework/handles/call_sender.hpp"
 #include "runtime/framework/handles/handle_operation.hpp"
 
+#include <caf/action.hpp>
 #include <caf/actor_system.hpp>
 #include <caf/event_based_actor.hpp>
 #include <caf/make_actor.hpp>
@@ -17,7 +19,7 @@ namespace quorate {
 
 namespace {
 
-constexpr std::size_t call_senders_max = 1'024;
+constexpr std::size_t call_senders_max = 64;  // of an instance
 /// The end of a drain is left for the workers' releases and the instances' exits.
 constexpr std::chrono::milliseconds workers_margin{1'000};
 
@@ -30,10 +32,6 @@ void kill_instance(const caf::actor& instance) {
 
 std::string principal_of(const known_pool& pool) {
   return std::string{pool_prefix} + pool.name + (pool.options.user.empty() ? "" : "/" + pool.options.user);
-}
-
-std::string describe_exit(const caf::error& reason) {
-  return reason ? "has failed: " + error_text(reason) : "has quit";
 }
 
 class instance_supervisor : public caf::event_based_actor {
@@ -59,7 +57,6 @@ public:
     alarm_.dispose();
     terms_.clear();
     calls_.clear();
-    senders_.clear();
     workers_.clear();
     resources_.clear();
     abandoned_.clear();
@@ -71,6 +68,7 @@ private:
   struct live_instance {
     caf::actor handle;
     std::shared_ptr<instance_state> state;
+    std::map<std::string, caf::strong_actor_ptr> senders = {};  ///< by user
   };
   struct live_term {
     const pool_definition* definition = nullptr;
@@ -86,7 +84,7 @@ private:
     live_term* term = nullptr;
     const pool_definition::codec* codec = nullptr;
     caf::message content;  ///< until it is delivered
-    caf::strong_actor_ptr sender;
+    std::string user;
   };
 
   [[nodiscard]] time_point lease_now() {
@@ -139,7 +137,7 @@ private:
         *found->second.valid_until = change.valid_until;
       }
     }
-    for (const auto& call : orders.calls)
+    for (auto& call : orders.calls)
       if (auto refusal = accept(call))
         reports_.results.push_back(std::move(*refusal));
   }
@@ -169,7 +167,7 @@ private:
   }
 
   /// Queues the call, or returns its result.
-  [[nodiscard]] std::optional<channel_result> accept(const instance_orders::call& call) {
+  [[nodiscard]] std::optional<channel_result> accept(instance_orders::call& call) {
     const auto term = terms_.find({call.pool, call.term});
     const auto envelope = parse_envelope(call.body.view().substr(1));
     if (term == terms_.end() || !envelope)
@@ -191,19 +189,22 @@ private:
       return channel_result{call.id, call_fate::finished, errc::invalid_command,
                             payload{"The message " + quoted(handler->name) + " for " + quoted(pool.name()) +
                                     " is malformed, or does not match the call's key."}};
-    calls_.emplace(call.id, live_call{&term->second, &codec, std::move(content), sender_for(call.user)});
-    term->second.group.add(call.id, call.deadline);
+    calls_.emplace(call.id, live_call{&term->second, &codec, std::move(content), std::move(call.user)});
+    term->second.group.add(call.id, call.deadline, now_);
     return std::nullopt;
   }
 
-  [[nodiscard]] caf::strong_actor_ptr sender_for(const std::string& user) {
-    if (const auto known = senders_.find(user); known != senders_.end())
+  [[nodiscard]] caf::strong_actor_ptr sender_for(live_instance& instance, const std::string& user) {
+    if (const auto known = instance.senders.find(user); known != instance.senders.end())
       return known->second;
-    if (senders_.size() >= call_senders_max)
-      senders_.clear();
+    if (instance.senders.size() >= call_senders_max)
+      instance.senders.clear();
     caf::actor_config config;
-    return senders_[user] = caf::make_actor<call_sender, caf::strong_actor_ptr>(
-               system().next_actor_id(), system().node(), &system(), config, inbox(), user);
+    return instance.senders[user] = caf::make_actor<call_sender, caf::strong_actor_ptr>(
+               system().next_actor_id(), system().node(), &system(), config, instance.handle.id(), user,
+               [to = inbox()](std::uint64_t call, caf::message response) {
+                 to.push(instance_responded{call, std::move(response)});
+               });
   }
 
   void on(instance_responded& event) {
@@ -236,13 +237,19 @@ private:
       term->second.group.started(event.instance, now_);
   }
 
+  void on(instance_probed& event) {
+    if (const auto term = terms_.find(event.term); term != terms_.end())
+      term->second.group.probed(event.sent, now_);
+  }
+
   void on(instance_exited& event) {
     const auto term = terms_.find(event.term);
     if (term == terms_.end())
       return;
     if (const auto one = term->second.instances.extract(event.instance)) {
       one.mapped().state->is_wanted = false;
-      term->second.group.exited(event.instance, describe_exit(event.reason), now_);
+      term->second.group.exited(event.instance, event.reason ? "has failed" : "has quit", now_,
+                                event.reason ? error_text(event.reason) : "");
     }
   }
 
@@ -285,9 +292,15 @@ private:
       start_instance(key, term, id);
     for (const auto& [id, number] : todo.deliveries) {
       auto& call = calls_.at(number);
-      term.instances.at(id).handle->enqueue(std::move(call.sender), caf::make_message_id(number),
-                                            std::move(call.content), context());
+      auto& instance = term.instances.at(id);
+      instance.handle->enqueue(sender_for(instance, call.user), caf::make_message_id(number),
+                               std::move(call.content), context());
     }
+    // An actor runs an action in the order of its mailbox, whatever its behavior.
+    for (const auto& probe : todo.probes)
+      caf::anon_send(term.instances.at(probe.instance).handle, caf::make_action([to = inbox(), key, probe] {
+                       to.push(instance_probed{key, probe});
+                     }));
     for (auto& result : todo.results) {
       calls_.erase(result.number);
       reports_.results.push_back(std::move(result));
@@ -305,7 +318,7 @@ private:
     const auto found = term.instances.find(id);
     if (found == term.instances.end())
       return;
-    const auto& [handle, state] = found->second;
+    const auto& [handle, state, senders] = found->second;
     if (is_forced || term.abandon)
       state->is_wanted = false;
     if (term.abandon) {
@@ -364,7 +377,6 @@ private:
   std::map<term_key, live_term> terms_;
   std::map<std::size_t, std::shared_ptr<pool_resources>> resources_;  ///< by pool
   std::unordered_map<std::uint64_t, live_call> calls_;
-  std::unordered_map<std::string, caf::strong_actor_ptr> senders_;      ///< by user
   std::map<std::size_t, std::map<caf::actor_id, caf::actor>> workers_;  ///< their readers, by pool
   std::vector<caf::actor> abandoned_;
   instance_reports reports_;
@@ -375,9 +387,10 @@ private:
 
 }  // namespace
 
-supervisor_inbox spawn_supervisor(caf::actor_system& system, supervisor_setup setup) {
+supervisor_inbox spawn_supervisor(caf::actor_system& system, supervisor_setup setup, bool is_detached) {
   auto events = std::make_shared<actor_inbox<supervisor_event>>();
-  auto handle = system.spawn<instance_supervisor>(std::move(setup), events);
+  auto handle = is_detached ? system.spawn<instance_supervisor, caf::detached>(std::move(setup), events)
+                            : system.spawn<instance_supervisor>(std::move(setup), events);
   return {std::move(handle), std::move(events)};
 }
 

@@ -6,8 +6,6 @@
 #include "runtime/framework/handles/actor_inbox.hpp"
 #include "runtime/framework/pools/instance_group.hpp"
 
-#include <caf/monitorable_actor.hpp>
-
 #include <variant>
 
 namespace quorate {
@@ -28,6 +26,10 @@ struct instance_exited {
   instance_group::instance_id instance;
   caf::error reason;
 };
+struct instance_probed {
+  term_key term;
+  instance_group::probe sent;
+};
 struct instance_responded {
   std::uint64_t call = 0;
   caf::message response;
@@ -46,8 +48,8 @@ struct abandon_instance {
 /// Wakes the supervisor after supervisor_setup::is_closed was set.
 struct close_supervisor {};
 
-using supervisor_event = std::variant<instance_orders, instance_started, instance_exited, instance_responded,
-                                      worker_changed, abandon_instance, close_supervisor>;
+using supervisor_event = std::variant<instance_orders, instance_started, instance_exited, instance_probed,
+                                      instance_responded, worker_changed, abandon_instance, close_supervisor>;
 
 /// One queue keeps an instance's responses ahead of its exit.
 struct supervisor_inbox {
@@ -55,25 +57,6 @@ struct supervisor_inbox {
   std::shared_ptr<actor_inbox<supervisor_event>> events;
 
   void push(supervisor_event event) const { events->push(supervisor, std::move(event)); }
-};
-
-/// The sender of one user's calls, as instances see it. A call's ID is its request ID. It has no mailbox and no table of
-/// open requests, which CAF would search linearly.
-class call_sender final : public caf::monitorable_actor {
-public:
-  call_sender(caf::actor_config& config, supervisor_inbox inbox, std::string user)
-      : caf::monitorable_actor(config), inbox_(std::move(inbox)), user_(std::move(user)) {}
-
-  using caf::monitorable_actor::enqueue;
-  bool enqueue(caf::mailbox_element_ptr element, caf::execution_unit* context) override;
-  /// Required by `caf::make_actor`.
-  void setup_metrics() {}
-
-  [[nodiscard]] const std::string& user() const { return user_; }
-
-private:
-  supervisor_inbox inbox_;
-  std::string user_;
 };
 
 }  // namespace quorate

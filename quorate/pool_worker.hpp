@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Lets a pool handle the tasks of a workflow.
+//
+//   parts.pools = {quorate::make_pool<mailer>("mailer", send_mail, {.instances = 8, .detached = true}),
+//                  quorate::make_pool_worker<checkout, SendMail, mailer>("mail-tasks", "checkout", "mailer")};
+#pragma once
+
+#include "quorate/pool.hpp"
+
+#include <type_traits>
+
+namespace quorate {
+
+namespace detail {
+
+/// Every pool needs a message. This one returns its text.
+struct task_dispatcher {
+  using handle = caf::typed_actor<caf::result<std::string>(std::string)>;
+};
+
+struct unchanged_task {
+  template <class Task>
+  Task operator()(const Task& task, const event_info& /*info*/) const {
+    return task;
+  }
+};
+
+}  // namespace detail
+
+/// Defines the pool `name`, whose instances are the consumer `name` of the workflow's tasks of one type. They pass each task to the pool
+/// or singleton `pool`, whose response is the task's result. A rejection fails the step, a call that was not executed is repeated, and
+/// any other error counts as an attempt. A call's deadline is nine tenths of `options.handler_timeout`, and at most 24 hours.
+///
+/// `to_call` takes the task and its `event_info`, and returns the pool's message. Use it to pass `event_info::id` on as an idempotency key.
+template <class Flow, class Task, class Pool, class ToCall = detail::unchanged_task>
+[[nodiscard]] pool_definition
+make_pool_worker(const std::string& name, const std::string& workflow, const std::string& pool,
+                 consumer_options options = {.concurrency = 16}, ToCall to_call = {}) {
+  using call = std::invoke_result_t<const ToCall&, const Task&, const event_info&>;
+  using result = detail::handle_response_t<typename Pool::handle, call>;
+  using dispatcher = detail::task_dispatcher::handle::extend<caf::result<result>(Task, event_info),
+                                                             caf::result<void>(subscription_ended)>;
+  const auto timeout = std::clamp(options.handler_timeout - options.handler_timeout / 10,
+                                  std::chrono::milliseconds{1}, limits::pool_time_max);
+  const auto dispatch = [=](typename dispatcher::pointer self, const instance_context& context) ->
+      typename dispatcher::behavior_type {
+        const auto target = context.cluster().pool<Pool>(pool, timeout);
+        context.cluster().serve_tasks<Flow, Task, result>(workflow, name, dispatcher{self}, options);
+        return {[](const std::string& text) { return text; },
+                [=](const Task& task, const event_info& info) -> caf::result<result> {
+                  return self->delegate(target, to_call(task, info));
+                },
+                [self](const subscription_ended& ended) { self->quit(ended.reason); }};
+      };
+  return make_pool<detail::task_dispatcher>(name, dispatch);
+}
+
+}  // namespace quorate

@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// A pool as the worker of a workflow.
+#include "tests/pools/workers.hpp"
+
+#include <quorate/pool_worker.hpp>
+
+#include <doctest/doctest.h>
+
+namespace pools_test {
+
+namespace {
+
+/// Its input is also its task.
+struct errand {
+  static constexpr std::string_view keyspace = "errands";
+  static std::string key(const Work& work) { return std::to_string(work.id); }
+
+  [[nodiscard]] std::string run(const Work& work, quorate::flow& flow) const {
+    const auto done = flow.perform<Done>(work, {.attempts_max = 2});
+    return done ? done->node : done.reason();
+  }
+};
+
+struct errand_fixture {
+  explicit errand_fixture(const pool_definition& tasks =
+                              quorate::make_pool_worker<errand, Work, worker>("tasks", "errand", "worker"))
+      : cluster{{},
+                make_workflow<errand>("errand"),
+                make_pool<worker>("worker", worker_function(log), {.nodes = {"n1"}, .concurrency = 8}),
+                tasks} {}
+
+  std::string result_of(std::int64_t id) {
+    return value_of(cluster.call(runs, await_run{std::to_string(id)}));
+  }
+
+  std::shared_ptr<work_log> log = std::make_shared<work_log>();
+  test_cluster cluster;
+  workflow_handle<errand> runs = cluster.workflow<errand>("errand");
+};
+
+}  // namespace
+
+TEST_CASE("a pool runs each task of a workflow once, while the other nodes restart") {
+  errand_fixture f;
+  for (auto id = 0; id < 24; ++id) {
+    REQUIRE(f.cluster.call(f.runs, Work{id, 500}));
+    if (id % 8 == 7) {
+      f.cluster.stop(2 + id / 8 % 2);
+      f.cluster.restart(2 + id / 8 % 2);
+      f.cluster.run_for(2s);
+    }
+  }
+  for (auto id = 0; id < 24; ++id)
+    CHECK(f.result_of(id) == "n1");
+  CHECK(f.log->ids.size() == 24);
+}
+
+TEST_CASE("a pool's rejection fails the step, its error uses an attempt, and its absence none") {
+  errand_fixture f{
+      make_pool_worker<errand, Work, worker>("tasks", "errand", "worker", {.handler_timeout = 2s})};
+  REQUIRE(f.cluster.call(f.runs, Work{1, 0, "reject"}));
+  CHECK(f.result_of(1) == "not today");
+  REQUIRE(f.cluster.call(f.runs, Work{2, 0, "error"}));
+  CHECK(f.result_of(2).starts_with("the handler has failed"));
+  CHECK(f.log->ids == std::vector<std::int64_t>{1, 2, 2});
+
+  f.cluster.stop(1);
+  REQUIRE(f.cluster.call(f.runs, Work{3}));
+  f.cluster.run_for(30s);
+  f.cluster.restart(1);
+  CHECK(f.result_of(3) == "n1");
+}
+
+TEST_CASE("a task's ID can be passed on to the pool") {
+  const auto with_id = [](const Work& work, const event_info& info) { return Lookup{info.id, work.ms}; };
+  errand_fixture f{make_pool_worker<errand, Work, worker>("tasks", "errand", "worker", {}, with_id)};
+  for (const auto id : {1, 2}) {
+    REQUIRE(f.cluster.call(f.runs, Work{id}));
+    CHECK(f.result_of(id) == "n1");
+  }
+  CHECK(f.log->lookups.size() == 2);
+}
+
+}  // namespace pools_test
