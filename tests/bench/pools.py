@@ -19,7 +19,7 @@ sys.path.append(str(ROOT / "tests/scenarios"))
 
 from cluster import BUILD, TIMEOUT_SECONDS, Cluster, Node, wait_until  # noqa: E402
 
-POOLS = ("lone", "wide", "sleepers", "reference", "only")
+POOLS = ("lone", "wide", "sleepers", "reference", "only", "narrow", "blocking")
 INSTANCES = 4  # of the sleeping pools, on each node
 LEASE_SECONDS = 5
 ENDLESS = 10 ** 12
@@ -247,7 +247,46 @@ def overload(smoke: bool, report: Report) -> Rows:
             ["failed writes meanwhile", report.goal(failed, at_most=0, digits=0), f"of {writes}", ""]]
 
 
-PARTS = {part.__name__: part for part in (cpu, scale, burst, rolling, pause, overload)}
+def run_at_rate(caller: Process, pool: str, rate: int, sleep_ms: int, seconds: float) -> Any:
+    caller.start_load(pool, calls=round(rate * seconds), rate=rate, sleep_ms=sleep_ms, timeout_s=1)
+    return caller.ask("wait")
+
+
+def bad(smoke: bool, report: Report) -> Rows:
+    rows = []
+    for fault in "one of three nodes fails at once", "one of three instances hangs":
+        with PoolCluster(3, narrow=["*"]) as cluster:
+            fails = {"FAILING": "1"} if "fails" in fault else {}
+            processes = [cluster.launch(node, **fails if node.name == "n2" else {}) for node in cluster.nodes]
+            caller = [ready(process) for process in processes][0]
+            caller.warm_up("narrow")
+            if not fails:
+                caller.start_load("narrow", calls=1, sleep_ms=3_600_000, timeout_s=1)
+                caller.ask("wait")
+            else:
+                run_at_rate(caller, "narrow", 200, 5, 1)
+            result = run_at_rate(caller, "narrow", 200, 5, 1 if smoke else 10)
+        calls = result["failed"] + result["succeeded"]
+        rows.append([f"failed calls in % while {fault}",
+                     report.goal(100 * result["failed"] / calls, at_most=2, digits=1), f"of {calls:,}", ""])
+    return rows
+
+
+def goodput(smoke: bool, report: Report) -> Rows:
+    rows, sleep_ms = [], 40
+    with PoolCluster(3, sleepers=["n2", "n3"], blocking=["n2"]) as cluster:
+        caller = cluster.launch_voters()[0]
+        for kind, pool, instances in ("pool", "sleepers", 2 * INSTANCES), ("detached singleton", "blocking", 1):
+            caller.warm_up(pool)
+            results = [run_at_rate(caller, pool, factor * instances * 1000 // sleep_ms, sleep_ms,
+                                   1 if smoke else 10) for factor in (10, 1)]
+            beyond, at = (one["succeeded"] / one["seconds"] for one in results)
+            rows.append([f"calls that a {kind} completes at ten times its capacity / at it",
+                         f"{beyond:.0f} /s", f"{at:.0f} /s", report.goal(beyond / at, at_least=0.9)])
+    return rows
+
+
+PARTS = {part.__name__: part for part in (cpu, scale, burst, rolling, pause, overload, bad, goodput)}
 
 
 def main() -> int:

@@ -9,7 +9,8 @@
 //   where                                                   the singleton's node, or "" after an error
 //   start POOL CALLS IN_FLIGHT RATE BYTES SLEEP_MS TIMEOUT_S  starts a load; a RATE replaces the closed loop
 //   wait, stop                                              the load's result, after all calls or the open ones
-// It stops cleanly at the end of the input. SLOWDOWN multiplies the sleep of its instances.
+// It stops cleanly at the end of the input. SLOWDOWN multiplies the sleep of its instances. With FAILING, they return an error
+// instead of sleeping for more than 1 ms.
 #include "quorate/quorate.hpp"
 
 #include <caf/io/middleman.hpp>
@@ -47,7 +48,10 @@ struct echo {
 echo::handle::behavior_type respond(const std::string& node) {
   const auto* given = std::getenv("SLOWDOWN");
   const auto slowdown = given != nullptr ? std::stoi(given) : 1;
-  return {[slowdown](const Ping& ping) {
+  return {[slowdown,
+           is_failing = std::getenv("FAILING") != nullptr](const Ping& ping) -> caf::result<std::string> {
+            if (is_failing && ping.sleep_ms > 1)
+              return caf::sec::runtime_error;
             if (ping.sleep_ms > 0)
               std::this_thread::sleep_for(std::chrono::milliseconds{ping.sleep_ms} * slowdown);
             return ping.body;
@@ -61,7 +65,9 @@ quorate::cluster_program program() {
   return quorate::make_program(
       quorate::make_pool<echo>("lone", start), quorate::make_pool<echo>("wide", start, {.concurrency = 64}),
       quorate::make_pool<echo>("sleepers", start, sleeping),
-      quorate::make_pool<echo>("reference", start, sleeping), quorate::make_singleton<echo>("only", start));
+      quorate::make_pool<echo>("reference", start, sleeping), quorate::make_singleton<echo>("only", start),
+      quorate::make_pool<echo>("narrow", start, {.detached = true}),
+      quorate::make_singleton<echo>("blocking", start, {.detached = true}));
 }
 
 /// One actor sends all calls. Other threads use only `is_stopped` and `result`.

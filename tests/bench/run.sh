@@ -14,7 +14,7 @@ Usage: tests/bench/run.sh docs|etcd|peers|wan|compare|failover|slow-member|clien
   etcd       Quorate and etcd through the same gRPC client: puts, YCSB, TLS, scans, faults and large stores; fails if a
              goal is missed. -- --only=PARTS selects parts, and -- --update-docs rewrites the tables of the manual
   peers      Quorate beside ZooKeeper, NATS JetStream and Restate, and beside its optimized build and last release; fails
-             if a goal is missed or a write is lost. Select parts with -- --only=puts,actors,workflows,builds,release
+             if a goal is missed or a write is lost. Select parts with -- --only=puts,actors,workflows,builds,release,handlers
   wan        each site's latency across regions, beside its limit and etcd, and the slowest request at a kill and a
              freeze; fails if a goal is missed. -- --topology=20,70,90 sets the round trips
   compare    durable writes over HTTP: each protocol, compared with the hardware baseline

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# Builds a release's node, CLI and actor node from git, once per machine, and prints their directory, which is laid out like a build.
+# Builds a release's node, CLI and nodes with actors from git, once per machine, and prints their directory, which is laid out like a build.
 # Benchmarks compare against these programs, so they keep the release's own optimization.
 # Exits with 77 if the checkout lacks the commit.
 set -euo pipefail
@@ -32,11 +32,13 @@ if [[ ! -x $programs/runtime/node_runtime ]]; then
     unset QUORATE_CAF_PREFIX CMAKE_PREFIX_PATH QUORATE_TSAN
     . cmake/setup.sh
     cmake --preset release >/dev/null
-    cmake --build --preset release --target node_runtime quorate_command actor_node
+    wanted=(runtime/node_runtime runtime/quorate tests/scenarios/actor_node/actor_node)
+    [[ ! -f tests/bench/peers/bank_node.cpp ]] || wanted+=(tests/bench/bank_node)
+    cmake --build --preset release --target "${wanted[@]}"
     rm -rf "$programs.new"
     mkdir "$programs.new"
     cd build/release
-    cp --parents runtime/node_runtime runtime/quorate tests/scenarios/actor_node/actor_node "$programs.new"
+    cp --parents "${wanted[@]}" "$programs.new"
   ) >&2
   rm -rf "$programs"
   mv "$programs.new" "$programs"

@@ -34,6 +34,7 @@ class Round:
     keys_read_back: int
     client_cpu_seconds: float
     idle_cores: float  # what the other running systems used meanwhile
+    cpu_us: float  # of the system's nodes, for one operation
 
 
 def generate(system: System, load: Load, nodes: list[Node],
@@ -89,9 +90,12 @@ class Recorder:
         others = [other for other in running if other is not system]
         began = time.monotonic()
         cpu_before = sum(other.cpu_seconds() for other in others)
-        output = write(system, load, [leader] if leader else system.nodes, f"--seconds={self.seconds}")
+        own_before = system.cpu_seconds()
+        output = json.loads(write(system, load, [leader] if leader else system.nodes,
+                                  f"--seconds={self.seconds}"))
+        cpu_us = 1e6 * (system.cpu_seconds() - own_before) / output["operations"]
         idle_cores = (sum(other.cpu_seconds() for other in others) - cpu_before) / (time.monotonic() - began)
-        result = Round(**json.loads(output), idle_cores=round(idle_cores, 3))
+        result = Round(**output, idle_cores=round(idle_cores, 3), cpu_us=round(cpu_us, 3))
         record = {"system": system.name, "at_leader": leader is not None, **vars(load), **vars(result)}
         with self.file.open("a") as lines:
             print(json.dumps(record), file=lines)

@@ -8,6 +8,7 @@ Parts:
   workflows  a workflow of three steps, beside Restate
   builds     puts of the optimized build / this build
   release    puts of this build / a release
+  handlers   the same in a program with actors: CPU of a put and of a deposit, and latency of a workflow
 
 docs/reference/benchmarks.md has the method. The exit status is 1 if a goal is missed or a write is lost.
 """
@@ -34,7 +35,7 @@ from tables import Report, progress  # noqa: E402
 
 # What each part needs.
 PARTS = {"puts": ["zookeeper", "nats"], "actors": ["restate"], "workflows": ["restate"],
-         "builds": ["optimized"], "release": ["release"]}
+         "builds": ["optimized"], "release": ["release"], "handlers": ["release"]}
 IN_FLIGHT = (1, 256)
 ACCOUNTS = 1000
 OPTIMIZED = "Quorate, optimized"
@@ -193,6 +194,31 @@ class Comparison:
         self.report.table(f"peers-{part}",
                           ["port, in flight, value", f"{first} / {second}", "lowest", "highest"], rows)
 
+    def compare_handlers(self) -> None:
+        """Each turn has two new clusters, which take turns at each load."""
+        measures = [("CPU µs of a put", Load("put", 256, ACCOUNTS), "cpu_us", 1.02),
+                    ("CPU µs of an actor's command", Load("deposit", 256, ACCOUNTS), "cpu_us", 1.05),
+                    ("p50 ms of a lone workflow", Load("workflow", 1, ACCOUNTS), "p50_ms", 1.15)]
+        builds = {"this tree": BUILD, "release": self.homes["release"]}
+        recorder = self.recorder("handlers", self.options.pair_seconds)
+        rounds: dict[tuple[str, Load], list[Round]] = defaultdict(list)
+        for turn in range(self.options.pairs):
+            with contextlib.ExitStack() as running:
+                systems = [running.enter_context(QuorateBank(builds[name], name))
+                           for name in in_turn(list(builds), turn)]
+                for _, load, _, _ in measures:
+                    for system in systems:
+                        rounds[system.name, load].append(recorder.measure(system, load, systems))
+        rows = []
+        for title, load, figure, goal in measures:
+            ours, theirs = ([getattr(one, figure) for one in rounds[name, load]] for name in builds)
+            ratios = [one / other for one, other in zip(ours, theirs)]
+            rows.append([title, *(f"{statistics.median(side):.1f}" for side in (ours, theirs)),
+                         self.report.goal(statistics.median(ratios), at_most=goal),
+                         f"{min(ratios):.2f}", f"{max(ratios):.2f}"])
+        self.report.table("peers-handlers", ["measure", "this tree", Path(self.options.release).name, "ratio",
+                                             "lowest", "highest"], rows)
+
     def run(self, parts: list[str]) -> None:
         small_puts = [Load("put", clients, self.keys) for clients in (1, 64, 256)]
         if "puts" in parts:
@@ -207,6 +233,10 @@ class Comparison:
         if "release" in parts:
             builds = {"this tree": BUILD, Path(self.options.release).name: self.homes["release"]}
             self.compare_builds("release", builds, small_puts, 0.97)
+        if "handlers" in parts and (self.homes["release"] / "tests/bench/bank_node").exists():
+            self.compare_handlers()
+        elif "handlers" in parts:
+            print(f"\nNot measured in the part handlers: {self.homes['release']} has no bank_node")
 
 
 def find_programs(options: argparse.Namespace) -> dict[str, str]:

@@ -68,11 +68,11 @@ class QuorateKeys(System):
 
 
 class QuorateBank(System):
-    name = "Quorate"
-    apis = {"deposit": "quorate-actor", "workflow": "quorate-workflow"}
+    apis = {"deposit": "quorate-actor", "workflow": "quorate-workflow", "put": "etcd"}
 
-    def __init__(self, build: Path) -> None:
+    def __init__(self, build: Path, name: str = "Quorate") -> None:
         super().__init__(build, 'keyspaces = [{ name = "bank", shards = 3, machine = "services" }]')
+        self.name = name
 
     def launch(self) -> None:
         for node in self.start(program=self.home / "tests/bench/bank_node"):
