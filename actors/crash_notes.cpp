@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "actors/crash_notes.hpp"
 
+#include "actors/hash.hpp"
+
 #include <algorithm>
 #include <cstring>
 
@@ -22,8 +24,10 @@ constexpr std::size_t group = 1;
 constexpr std::size_t index = 2;
 constexpr std::size_t machine_id = 3;
 constexpr std::size_t handler_id = 4;
-constexpr std::size_t sizes = 5;  // of the three texts, 16 bits each
-constexpr std::size_t deaths = 6;
+constexpr std::size_t sizes = 5;     // of the three texts, 16 bits each
+constexpr std::size_t deaths = 6;    // in an entry
+constexpr std::size_t age = 6;       // in a query's slot, in units of `duration`
+constexpr std::size_t key_hash = 7;  // only if the key is cut, or in an entry
 constexpr std::size_t actor = 8;
 constexpr std::size_t message = actor + actor_bytes_max / 8;
 constexpr std::size_t key = message + crash_notes::message_bytes_max / 8;
@@ -62,6 +66,8 @@ std::string read_note_text(const crash_notes::word* from, std::uint64_t size, st
 
 void write_note_call(crash_notes::word* note, const guarded_call& call) noexcept {
   note[note_word::handler_id].store(call.id, relaxed);
+  note[note_word::key_hash].store(call.key.size() > crash_notes::key_bytes_max ? hash_bytes(0, call.key) : 0,
+                                  relaxed);
   note[note_word::sizes].store(
       write_note_text(note + note_word::actor, call.actor, actor_bytes_max) |
           write_note_text(note + note_word::message, call.message, crash_notes::message_bytes_max) << 16U |
@@ -82,6 +88,8 @@ std::optional<noted_call> read_note(const crash_notes::word* note) {
     call.actor = read_note_text(note + note_word::actor, sizes, actor_bytes_max);
     call.message = read_note_text(note + note_word::message, sizes >> 16U, crash_notes::message_bytes_max);
     call.key = read_note_text(note + note_word::key, sizes >> 32U, crash_notes::key_bytes_max);
+    const auto key_hash = note[note_word::key_hash].load(relaxed);
+    call.key_hash = key_hash != 0 ? key_hash : hash_bytes(0, call.key);
   }
   return call;
 }
@@ -92,9 +100,14 @@ void write_note_entry(crash_notes::word* note, const noted_call& call) {
   note[note_word::machine_id].store(call.id, relaxed);
   note[note_word::deaths].store(call.deaths, relaxed);
   write_note_call(note, {call.actor, call.message, call.key, call.id});
+  note[note_word::key_hash].store(call.key_hash, relaxed);
   note[note_word::state].store((call.is_query ? note_state::query : 0) |
                                    (call.actor.empty() ? note_state::in_machine : note_state::in_handler),
                                std::memory_order_release);
+}
+
+duration query_age(const crash_notes::word* note) {
+  return duration{static_cast<duration::rep>(note[note_word::age].load(relaxed))};
 }
 
 /// Returns the earlier deaths and those of the last process, the oldest first.
@@ -203,6 +216,44 @@ bool crash_notes::mark_running(group_id group) {
   return note != nullptr;
 }
 
+std::vector<crash_notes::word*> crash_notes::query_slots(duration age_min) const {
+  std::vector<word*> slots;
+  for (auto at = first_slot_word; at < word_count; at += note_words) {
+    auto* note = memory_.get() + at;
+    const auto state = note[note_word::state].load(std::memory_order_acquire);
+    if ((state & note_state::in_call) != 0 &&
+        (state & (note_state::query | note_state::crashed)) == note_state::query &&
+        query_age(note) >= age_min)
+      slots.push_back(note);
+  }
+  return slots;
+}
+
+void crash_notes::age_queries(duration passed) {
+  for (auto* note : query_slots({}))
+    note[note_word::age].fetch_add(static_cast<std::uint64_t>(passed.count()), relaxed);
+}
+
+std::vector<slow_query> crash_notes::queries_older_than(duration age) const {
+  std::vector<slow_query> queries;
+  for (const auto* note : query_slots(age))
+    if (auto call = read_note(note))
+      queries.push_back({std::move(*call), query_age(note)});
+  return queries;
+}
+
+std::vector<slow_query> crash_notes::mark_queries_older_than(duration age) {
+  std::vector<slow_query> queries;
+  for (auto* note : query_slots(age)) {
+    auto call = read_note(note);
+    if (!call)
+      continue;
+    note[note_word::state].fetch_or(note_state::crashed);
+    queries.push_back({std::move(*call), query_age(note)});
+  }
+  return queries;
+}
+
 crash_notes::slot::slot(crash_notes* notes, group_id group, log_index index, bool is_query) noexcept {
   for (auto at = first_slot_word; notes != nullptr && at < word_count; at += note_words) {
     auto* note = notes->memory_.get() + at;
@@ -213,6 +264,7 @@ crash_notes::slot::slot(crash_notes* notes, group_id group, log_index index, boo
       continue;
     note[note_word::group].store(group.value, relaxed);
     note[note_word::index].store(index.value, relaxed);
+    note[note_word::age].store(0, relaxed);
     words_ = note;
     return;
   }

@@ -36,10 +36,16 @@ struct noted_call {
   std::string key = {};
   /// How often the process has died in it. A fatal signal counts as `crash_notes::crash_deaths`.
   std::uint64_t deaths = 0;
+  std::uint64_t key_hash = 0;  ///< of the whole key
 
   [[nodiscard]] bool is(const guarded_call& call) const;
   /// Compares all but `deaths`.
   [[nodiscard]] bool is(const noted_call& other) const;
+};
+
+struct slow_query {
+  noted_call call;
+  duration running_for{};
 };
 
 /// The notes lie in memory that outlives the process, such as a mapped file. They need no signal handler, and so they also
@@ -53,6 +59,8 @@ public:
   static constexpr std::uint64_t crash_deaths = 2;
   static constexpr std::size_t message_bytes_max = 128;  ///< longer names and keys are cut
   static constexpr std::size_t key_bytes_max = 256;
+  /// No younger query is shown or aborted. A query delays nothing else, so it may well take longer than a command.
+  static constexpr duration slow_query_min = std::chrono::seconds{5};
 
   /// Collects what the last process has left in the `word_count` words of `memory`, which may have any content. The notes of
   /// another program are discarded, since this one may have the fix.
@@ -69,6 +77,12 @@ public:
   [[nodiscard]] std::optional<noted_call> running(group_id group) const;
   /// Counts that call as crashed. Returns false if there is none.
   bool mark_running(group_id group);
+
+  /// Adds to the time of all running queries. Counting it this way, a freeze of the process blames none.
+  void age_queries(duration passed);
+  [[nodiscard]] std::vector<slow_query> queries_older_than(duration age) const;
+  /// Counts these queries as crashed, and returns them.
+  std::vector<slow_query> mark_queries_older_than(duration age);
 
   /// One thread's note, for one batch or query. It does nothing if `notes` is null or all slots are in use.
   class slot {
@@ -101,6 +115,7 @@ private:
   };
 
   [[nodiscard]] word* running_slot(group_id group) const;
+  [[nodiscard]] std::vector<word*> query_slots(duration age_min) const;
 
   std::shared_ptr<word[]> memory_;
   std::vector<entry> entries_;  ///< constant after construction; forgetting clears an entry's first word

@@ -223,6 +223,9 @@ int run_doctor(const invocation& args) {
   std::ranges::move(diagnose_actors(reports, milliseconds{args.number("--actor-delay-max")}),
                     std::back_inserter(findings));
   std::ranges::move(diagnose_programs(reports, std::chrono::seconds{5}), std::back_inserter(findings));
+  // A handler that hangs makes commands wait, however few they are.
+  if (std::ranges::count(findings, program_checks::hang, &finding::check) > 0)
+    std::erase_if(findings, [](const finding& one) { return one.check == "overload"; });
   std::ranges::move(diagnose_pools(settings, reports), std::back_inserter(findings));
   std::ranges::move(diagnose_workflows(settings, reports), std::back_inserter(findings));
   for (const auto& change : pending_changes(reports))

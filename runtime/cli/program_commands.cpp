@@ -6,6 +6,7 @@
 #include "runtime/cli/verbs.hpp"
 
 #include <algorithm>
+#include <functional>
 #include <thread>
 
 namespace quorate::cli {
@@ -25,11 +26,28 @@ std::vector<node_report> survey_programs(const common& settings) {
   throw std::runtime_error{reports.front().error};
 }
 
-std::vector<finding> faults_of_kind(const std::vector<node_report>& reports,
-                                    std::initializer_list<std::string_view> checks) {
-  auto faults = diagnose_programs(reports, aborted_calls_age_min);
-  std::erase_if(faults, [&](const finding& one) { return std::ranges::count(checks, one.check) == 0; });
-  return faults;
+using fault_finder = std::function<std::vector<finding>(std::vector<node_report>)>;
+
+fault_finder faults_of_kind(std::vector<std::string_view> checks) {
+  return [checks = std::move(checks)](const std::vector<node_report>& reports) {
+    auto faults = diagnose_programs(reports, aborted_calls_age_min);
+    std::erase_if(faults, [&](const finding& one) { return std::ranges::count(checks, one.check) == 0; });
+    return faults;
+  };
+}
+
+fault_finder disputes_open_to(std::string winner) {
+  return [winner = std::move(winner)](std::vector<node_report> reports) {
+    for (auto& node : reports) {
+      if (!node.programs.is_object())
+        continue;
+      for (auto& group : node.programs["groups"]) {
+        const auto& possible = list_of(group, "possible_winners");
+        group["undecided"] = std::find(possible.begin(), possible.end(), winner) != possible.end();
+      }
+    }
+    return faults_of_kind({program_checks::undecided})(std::move(reports));
+  };
 }
 
 void post_to_nodes(common settings, const std::vector<node_report>& reports, const std::string& target) {
@@ -48,12 +66,12 @@ void post_to_nodes(common settings, const std::vector<node_report>& reports, con
   }
 }
 
-/// Sends the request to all nodes until the faults of these kinds are gone, and prints them.
-int repair_faults(const invocation& args, const std::string& target,
-                  std::initializer_list<std::string_view> checks, const std::string& without_fault) {
+/// Sends the request to all nodes until these faults are gone, and prints them.
+int repair_faults(const invocation& args, const std::string& target, const fault_finder& find_faults,
+                  const std::string& without_fault) {
   const auto settings = args.settings();
   auto reports = survey_programs(settings);
-  const auto faults = faults_of_kind(reports, checks);
+  const auto faults = find_faults(reports);
   if (faults.empty())
     throw refusal(404, without_fault);
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::milliseconds{settings.timeout_ms};
@@ -61,7 +79,7 @@ int repair_faults(const invocation& args, const std::string& target,
     return one.check == program_checks::hang ||
            std::ranges::count(faults, one.message, &finding::message) > 0;
   };
-  for (auto left = faults; std::ranges::any_of(left, is_old); left = faults_of_kind(reports, checks)) {
+  for (auto left = faults; std::ranges::any_of(left, is_old); left = find_faults(reports)) {
     if (std::chrono::steady_clock::now() >= deadline)
       throw std::runtime_error{"the request was sent, but this still holds: " + left.front().message};
     post_to_nodes(settings, reports, target);
@@ -101,23 +119,28 @@ int run_program_status(const invocation& args) {
 }
 
 int run_program_abort(const invocation& args) {
-  return repair_faults(args, "/programs/abort", {program_checks::hang},
-                       "No handler has been running for a second.");
+  return repair_faults(args, "/programs/abort", faults_of_kind({program_checks::hang}),
+                       "No handler has been running for a second, and no query for five.");
 }
 
 int run_program_force(const invocation& args) {
-  return repair_faults(args, "/programs/force", {program_checks::missing_voter},
+  return repair_faults(args, "/programs/force", faults_of_kind({program_checks::missing_voter}),
                        "No result waits for a missing member.");
 }
 
 int run_program_resume(const invocation& args) {
-  return repair_faults(args, "/programs/resume", {program_checks::suspension, program_checks::dispute},
-                       "There is no suspension or dispute.");
+  return repair_faults(
+      args, "/programs/resume",
+      faults_of_kind({program_checks::suspension, program_checks::crash, program_checks::dispute}),
+      "There is no suspension or dispute.");
 }
 
 int run_program_winner(const invocation& args) {
-  return repair_faults(args, "/programs/winner" + parameters({{"node", args.text("node")}}),
-                       {program_checks::undecided}, "There is no undecided dispute.");
+  const auto node = args.text("node");
+  return repair_faults(args, "/programs/winner" + parameters({{"node", node}}), disputes_open_to(node),
+                       "There is no undecided dispute that " + node +
+                           " can win. The winner must be up, and have executed the "
+                           "disputed command; see quorate program status.");
 }
 
 }  // namespace

@@ -41,6 +41,11 @@ public:
           handler_call_text(query) + " is a query that has crashed " + node.name() +
               ", and is suspended there",
           after_fix);
+    for (const auto& query : list_of(node.programs, "slow_queries"))
+      add(program_checks::hang, node.name(), {},
+          handler_call_text(query) + " is a query that has been running on " + node.name() + " for " +
+              span_text(query.value("running_s", std::uint64_t{0})),
+          if_it_hangs);
   }
 
   [[nodiscard]] std::vector<finding> finish() && {
@@ -61,6 +66,8 @@ public:
 private:
   static constexpr std::string_view after_fix =
       "Roll out a program with the fix. To try again without one, run quorate program resume.";
+  static constexpr std::string_view if_it_hangs =
+      "If it hangs, run quorate program abort, and start the nodes that end.";
 
   void check_faults(const nlohmann::json& group) {
     const auto where = program_group_text(group);
@@ -72,6 +79,12 @@ private:
               ", and is suspended",
           after_fix);
     check_suspended_types(group);
+    for (const auto& call : list_of(group, "crashes"))
+      add(program_checks::crash, text_of(call, "node"), group,
+          handler_call_text(call) + " has crashed or hung only on " + text_of(call, "node") + ", in " +
+              where + at_index(call) + "; that node now takes the others' results there",
+          "Check that machine, and look for undefined behaviour in the handler. Then run quorate program "
+          "resume.");
     for (const auto& call : list_of(group, "disputes"))
       add(program_checks::dispute, "", group,
           handler_call_text(call) + " has had different results on different nodes, in " + where +
@@ -82,9 +95,9 @@ private:
     if (group.value("undecided", false))
       add(program_checks::undecided, "", group,
           "the replicas of " + where + " differ, and no majority agrees, so its messages and events wait",
-          "Start the missing members. If they are gone, keep one node's state with quorate program winner "
-          "NODE; what "
-          "only the others have acknowledged is lost.");
+          "Start the missing members. If they are gone, keep the state of one of these with quorate program "
+          "winner NODE: " +
+              joined(group, "possible_winners") + ". What only the others have acknowledged is lost.");
   }
 
   void check_suspended_types(const nlohmann::json& group) {
@@ -107,7 +120,7 @@ private:
       add(program_checks::hang, node.name(), group,
           handler_call_text(*call) + " has been running on " + node.name() + " for " +
               span_text(call->value("running_s", std::uint64_t{0})) + ", and " + where + " waits for it",
-          "If it hangs, run quorate program abort, and start the nodes that end.");
+          if_it_hangs);
     if (const auto missing = joined(group, "waits_for"); !missing.empty())
       add(program_checks::missing_voter, "", group,
           where + " waits for " + missing + ", which may have executed a command that the others cannot",

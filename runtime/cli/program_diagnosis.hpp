@@ -12,6 +12,7 @@ namespace program_checks {
 
 inline constexpr std::string_view differing = "programs";
 inline constexpr std::string_view suspension = "suspension";
+inline constexpr std::string_view crash = "member_crash";
 inline constexpr std::string_view dispute = "dispute";
 inline constexpr std::string_view undecided = "undecided_dispute";
 inline constexpr std::string_view hang = "hanging_handler";

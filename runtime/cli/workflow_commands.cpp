@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The subcommands for workflows.
+#include "runtime/cli/cluster_survey.hpp"
 #include "runtime/cli/command.hpp"
 #include "runtime/cli/keyspace_info.hpp"
 #include "runtime/cli/output.hpp"
@@ -9,6 +10,7 @@
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
+#include <set>
 
 namespace quorate::cli {
 
@@ -205,6 +207,17 @@ int run_workflow_retry(const invocation& args) {
   return stopped > 0 ? failed : done;
 }
 
+/// Whether the nodes that may answer run different programs.
+bool endpoints_differ_in_program(const common& settings) {
+  if (settings.nodes.find(',') == std::string::npos)
+    return false;
+  std::set<std::string> programs;
+  for (const auto& node : survey_cluster(settings))
+    if (node.programs.is_object())
+      programs.insert(text_of(node.programs, "program"));
+  return programs.size() > 1;
+}
+
 int run_workflow_check(const invocation& args) {
   const auto runs = fetch_runs(workflow_settings(args), args.segment("workflow"), {{"check", "true"}});
   table rows{{"KEY", "STATUS", "PROBLEM"}};
@@ -215,6 +228,9 @@ int run_workflow_check(const invocation& args) {
       ++continuing;
   }
   print_listing(args.as_json(), nlohmann::json{{"runs", runs}}.dump(), rows);
+  if (endpoints_differ_in_program(args.settings()))
+    print_note("the nodes run different programs, and any may have answered. Name only an upgraded node in "
+               "--endpoints.");
   if (continuing > 0)
     print_note(
         count_text(continuing, "run") +

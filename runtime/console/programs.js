@@ -6,12 +6,17 @@ import {Table} from "./controls.js";
 import {duration} from "./format.js";
 
 /**
- * @typedef {{actor: string, message: string, key?: string, key_base64?: string, running_s?: number}} Call
+ * @typedef {{actor: string, message: string, key?: string, key_base64?: string, running_s?: number,
+ *            node?: string}} Call
  * @typedef {{keyspace: string, shard: number, members: {name: string, program: string}[], programs_differ: boolean,
- *            suspensions: Call[], disputes: Call[], undecided: boolean, waits_for: string[], slow_call?: Call}} Group
- * @typedef {{program: string, groups: Group[], queries: Call[]}} Programs
+ *            suspensions: Call[], disputes: Call[], crashes: Call[], undecided: boolean, waits_for: string[],
+ *            slow_call?: Call}} Group
+ * @typedef {{program: string, groups: Group[], queries: Call[], slow_queries: Call[]}} Programs
  * @typedef {{where: string, fault: string, call?: Call}} Fault
  */
+
+/** @type {(call: Call) => string} */
+const runningFor = call => `running for ${duration(1000 * (call.running_s ?? 0))}`;
 
 /** @type {(group: Group) => Fault[]} */
 function faultsOf(group) {
@@ -20,13 +25,9 @@ function faultsOf(group) {
   const faults = [
     ...group.suspensions.map(call => ({where, fault: "suspended after a crash", call})),
     ...group.disputes.map(call => ({where, fault: "not deterministic", call})),
+    ...group.crashes.map(call => ({where, fault: `crashed only on ${call.node}`, call})),
   ];
-  if (group.slow_call)
-    faults.push({
-      where,
-      fault: `running for ${duration(1000 * (group.slow_call.running_s ?? 0))}`,
-      call: group.slow_call,
-    });
+  if (group.slow_call) faults.push({where, fault: runningFor(group.slow_call), call: group.slow_call});
   if (group.undecided) faults.push({where, fault: "replicas differ without a majority"});
   if (group.waits_for.length > 0) faults.push({where, fault: `waiting for ${group.waits_for.join(", ")}`});
   return faults;
@@ -49,6 +50,7 @@ export function ProgramFaults({programs}) {
   const faults = [
     ...programs.groups.flatMap(faultsOf),
     ...programs.queries.map(call => ({where: "this node", fault: "query suspended after a crash", call})),
+    ...programs.slow_queries.map(call => ({where: "this node", fault: `query ${runningFor(call)}`, call})),
   ];
   return html`<section>
     <h2>Programs <small>this node runs ${programs.program}</small></h2>

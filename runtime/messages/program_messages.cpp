@@ -17,6 +17,10 @@ bool agrees_on_results(const wire::ProgramState& programs) {
          std::ranges::any_of(programs.announcements(), &wire::ProgramAnnouncement::confirms);
 }
 
+bool lists_faults(const wire::ProgramState& programs) {
+  return !programs.suspensions().empty() || !programs.disputes().empty() || !programs.crashes().empty();
+}
+
 QUORATE_TEXT_OF(program_request, std::to_string(static_cast<int>(m.what)))
 
 }  // namespace quorate

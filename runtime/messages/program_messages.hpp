@@ -21,6 +21,8 @@ using shared_programs = std::shared_ptr<const wire::ProgramState>;
 /// differ, while a dispute is listed, and if a member asks for it.
 [[nodiscard]] bool agrees_on_results(const wire::ProgramState& programs);
 [[nodiscard]] bool programs_differ(const wire::ProgramState& programs);
+/// Whether there is anything for an administrator to resume.
+[[nodiscard]] bool lists_faults(const wire::ProgramState& programs);
 
 /// A part of replica_stats.
 struct program_status {
@@ -29,16 +31,17 @@ struct program_status {
   std::vector<node_id> waits_for = {};  ///< silent members without which that result needs an administrator
   std::optional<noted_call> slow_call = {};
   std::chrono::seconds slow_for{};
-  bool is_undecided = false;  ///< the members' states differ, and it is unknown which one holds
+  /// Set while the members' states differ, and it is unknown which one holds: the members that an administrator can name.
+  std::optional<std::vector<node_id>> winners = {};
 };
 
 /// Any thread -> replica: an administrator's request. It bypasses the log, which may be stuck. There is no response.
 struct program_request {
   static constexpr std::string_view name = "program_request";
   enum class kind : std::uint8_t {
-    abort,   ///< count a call that has been running for a second as crashed, and end the node
+    abort,   ///< count a command or query that hangs as crashed, and end the node
     force,   ///< let a majority decide on the waiting batches
-    resume,  ///< end the suspensions, and clear the disputes
+    resume,  ///< end the suspensions, and clear the disputes and the members' crashes
     winner,  ///< in an undecided dispute, the state of `node` holds
   };
   kind what = kind::resume;

@@ -223,7 +223,7 @@ constexpr std::array names{
     metric_name{"program_groups_differing", gauge, "",
                 "The node's groups whose members run different programs."},
     metric_name{"handler_suspensions", gauge, "",
-                "Calls that are suspended in its groups, and queries on the node."},
+                "Calls that have crashed in its groups, and queries on the node."},
     metric_name{"handler_disputes", gauge, "", "Handlers that have made the replicas of its groups differ."},
     metric_name{"handler_running_seconds", gauge, "",
                 "How long the slowest call of a handler has been running."},

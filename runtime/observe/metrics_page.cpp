@@ -390,11 +390,13 @@ void put_programs(page_writer& out, const program_figures& figures) {
   for (const auto& group : figures.groups) {
     const auto& status = *group.status;
     gauges["program_groups_differing"] += programs_differ(*status.state) ? 1 : 0;
-    gauges["handler_suspensions"] += status.state->suspensions_size();
-    gauges["handler_disputes"] += status.state->disputes_size() + (status.is_undecided ? 1 : 0);
+    gauges["handler_suspensions"] += status.state->suspensions_size() + status.state->crashes_size();
+    gauges["handler_disputes"] += status.state->disputes_size() + (status.winners ? 1 : 0);
     raise(gauges["handler_running_seconds"], status.slow_for);
     raise(gauges["handler_result_wait_seconds"], status.waited);
   }
+  for (const auto& query : figures.slow_queries)
+    raise(gauges["handler_running_seconds"], std::chrono::floor<std::chrono::seconds>(query.running_for));
   for (const auto& [name, value] : gauges)
     out.put(name, value);
 }

@@ -23,13 +23,17 @@ nlohmann::ordered_json call_json(const std::string& actor, const std::string& me
   return call;
 }
 
+nlohmann::ordered_json call_json(const wire::HandlerCall& call, bool with_key) {
+  auto entry = call_json(call.actor(), call.message(), call.key(), with_key);
+  entry["index"] = call.index();
+  return entry;
+}
+
 template <class Calls>
 nlohmann::ordered_json calls_json(const Calls& calls, bool with_keys) {
   auto list = nlohmann::ordered_json::array();
-  for (const auto& one : calls) {
-    list.push_back(call_json(one.actor(), one.message(), one.key(), with_keys));
-    list.back()["index"] = one.index();
-  }
+  for (const auto& one : calls)
+    list.push_back(call_json(one, with_keys));
   return list;
 }
 
@@ -38,6 +42,8 @@ nlohmann::ordered_json program_group_json(const program_figures::group& group, b
   const auto& announcements = status.state->announcements();
   auto members = nlohmann::ordered_json::array();
   auto waits_for = nlohmann::ordered_json::array();
+  auto winners = nlohmann::ordered_json::array();
+  auto crashes = nlohmann::ordered_json::array();
   for (const auto& member : group.epoch->members()) {
     const auto announced = std::ranges::find(announcements, member.id(), &wire::ProgramAnnouncement::node);
     members.push_back(
@@ -45,6 +51,14 @@ nlohmann::ordered_json program_group_json(const program_figures::group& group, b
          {"program", announced != announcements.end() ? hexadecimal(announced->program()) : ""}});
     if (std::ranges::count(status.waits_for, node_id{member.id()}) > 0)
       waits_for.push_back(member.name());
+    if (status.winners && std::ranges::count(*status.winners, node_id{member.id()}) > 0)
+      winners.push_back(member.name());
+    for (const auto& crash : status.state->crashes()) {
+      if (crash.node() != member.id())
+        continue;
+      crashes.push_back(call_json(crash.call(), with_keys));
+      crashes.back()["node"] = member.name();
+    }
   }
   nlohmann::ordered_json entry{{"keyspace", group.keyspace},
                                {"shard", group.shard},
@@ -54,7 +68,9 @@ nlohmann::ordered_json program_group_json(const program_figures::group& group, b
                                {"confirms_results", agrees_on_results(*status.state)},
                                {"suspensions", calls_json(status.state->suspensions(), with_keys)},
                                {"disputes", calls_json(status.state->disputes(), with_keys)},
-                               {"undecided", status.is_undecided},
+                               {"crashes", std::move(crashes)},
+                               {"undecided", status.winners.has_value()},
+                               {"possible_winners", std::move(winners)},
                                {"waited_s", status.waited.count()},
                                {"waits_for", std::move(waits_for)}};
   if (const auto& call = status.slow_call) {
@@ -78,8 +94,10 @@ program_figures program_figures::of(std::uint64_t program, const crash_notes* cr
   add({}, 0, cluster);
   for (const auto& [id, local] : shards.replicas)
     add(local.keyspace, local.shard, local.replica);
-  if (crashes != nullptr)
-    figures.queries = crashes->crashes();
+  if (crashes == nullptr)
+    return figures;
+  figures.slow_queries = crashes->queries_older_than(crash_notes::slow_query_min);
+  figures.queries = crashes->crashes();
   std::erase_if(figures.queries, [](const noted_call& call) { return !call.is_query; });
   return figures;
 }
@@ -87,11 +105,16 @@ program_figures program_figures::of(std::uint64_t program, const crash_notes* cr
 std::string program_page(const program_figures& figures, bool with_keys) {
   nlohmann::ordered_json page{{"program", hexadecimal(figures.program)},
                               {"groups", nlohmann::ordered_json::array()},
-                              {"queries", nlohmann::ordered_json::array()}};
+                              {"queries", nlohmann::ordered_json::array()},
+                              {"slow_queries", nlohmann::ordered_json::array()}};
   for (const auto& group : figures.groups)
     page["groups"].push_back(program_group_json(group, with_keys));
   for (const auto& call : figures.queries)
     page["queries"].push_back(call_json(call.actor, call.message, call.key, with_keys));
+  for (const auto& [call, running_for] : figures.slow_queries) {
+    page["slow_queries"].push_back(call_json(call.actor, call.message, call.key, with_keys));
+    page["slow_queries"].back()["running_s"] = std::chrono::floor<std::chrono::seconds>(running_for).count();
+  }
   return page.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }
 

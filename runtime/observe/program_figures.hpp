@@ -19,6 +19,7 @@ struct program_figures {
   std::uint64_t program = 0;
   std::vector<group> groups = {};        ///< those with user code
   std::vector<noted_call> queries = {};  ///< that are suspended on this node
+  std::vector<slow_query> slow_queries = {};
 
   /// `crashes` may be null.
   [[nodiscard]] static program_figures of(std::uint64_t program, const crash_notes* crashes,

@@ -40,7 +40,29 @@ std::uint64_t id_in_notes(const command_view& command) {
   return detail::hash_word(command.id.session.value, command.id.number.value) | 1U;
 }
 
+std::uint64_t command_hash(const command_view& command) {
+  return hash_bytes(hash_bytes(0, command.key), command.body);
+}
+
 }  // namespace
+
+std::optional<wire::HandlerCall> crashed_call(const crash_notes& notes, group_id group, log_index index,
+                                              std::string_view batch) {
+  const auto crashes = notes.crashes();
+  // The last note is the most precise one.
+  const auto crash = std::find_if(crashes.rbegin(), crashes.rend(), [&](const noted_call& one) {
+    return !one.is_query && one.group == group && one.index == index;
+  });
+  if (crash == crashes.rend())
+    return std::nullopt;
+  if (!crash->actor.empty())
+    return named_call({crash->actor, crash->message, crash->key}, crash->key_hash, index);
+  if (const auto commands = decode_commands(batch))
+    for (const auto& command : *commands)
+      if (id_in_notes(command) == crash->id)
+        return named_call({{}, {}, command.key}, command_hash(command), index);
+  return named_call({}, 0, index);
+}
 
 batch_guard::batch_guard(setup given)
     : handler_guard(given.notes, given.group, given.index, false), setup_(std::move(given)) {
@@ -103,7 +125,7 @@ const std::string* batch_guard::replay_refusal() const {
 }
 
 std::optional<std::string> batch_guard::refuse_command(const command_view& command, bool is_alone) {
-  const auto hash = hash_bytes(hash_bytes(0, command.key), command.body);
+  const auto hash = command_hash(command);
   const guarded_call call{{}, {}, command.key};
   const auto has_crashed = std::ranges::any_of(crashes_, [&](const noted_call& one) {
     return one.actor.empty() && (one.id == id_in_notes(command) || (one.id == 0 && !is_alone));

@@ -46,6 +46,10 @@ private:
   std::size_t bytes_left_ = batch_record_bytes_max;
 };
 
+/// Names the call of this batch that has crashed the node. A state machine's command remains unnamed if it was one of several.
+[[nodiscard]] std::optional<wire::HandlerCall> crashed_call(const crash_notes& notes, group_id group,
+                                                            log_index index, std::string_view batch);
+
 /// A query that has crashed this node is refused here, until the program changes or an administrator resumes it.
 class query_guard final : public handler_guard {
 public:

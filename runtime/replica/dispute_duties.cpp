@@ -8,8 +8,6 @@ namespace quorate {
 namespace {
 
 constexpr duration inquiry_time_max = 2s;
-constexpr duration dispute_proposed_every = 500ms;
-constexpr duration dispute_proposed_for = 30s;
 
 }  // namespace
 
@@ -52,8 +50,23 @@ void dispute_duties::tick(const replica_view& group, effects& o) {
     report(o.now());
 }
 
-void dispute_duties::name_winner(node_id winner, time_point now) {
+std::optional<std::vector<node_id>> dispute_duties::possible_winners(const replica_view& group,
+                                                                     time_point now) const {
   if (!is_undecided(now))
+    return std::nullopt;
+  const auto alive = group.peers.alive(now);
+  auto members = ids_of(group.roster.members);
+  std::erase_if(members, [&](node_id member) {
+    return member == group.self()
+               ? group.quarantine.active()
+               : std::ranges::count(alive, member) == 0 || group.peers.applied(member) <= open_->inquiry.at();
+  });
+  return members;
+}
+
+void dispute_duties::name_winner(node_id winner, const replica_view& group, time_point now) {
+  if (const auto possible = possible_winners(group, now);
+      !possible || std::ranges::count(*possible, winner) == 0)
     return;
   open_->winner = winner;
   report(now);
@@ -62,10 +75,9 @@ void dispute_duties::name_winner(node_id winner, time_point now) {
 void dispute_duties::report(time_point now) {
   if (std::exchange(open_->is_reported, true))
     return;
-  unlisted_ = open_->inquiry.call().value_or(wire::HandlerCall{});
-  unlisted_->set_index(open_->inquiry.at().value);
-  propose_at_ = now;
-  propose_until_ = now + dispute_proposed_for;
+  auto call = open_->inquiry.call().value_or(wire::HandlerCall{});
+  call.set_index(open_->inquiry.at().value);
+  unlisted_.begin(std::move(call), now);
 }
 
 bool dispute_duties::needs_log(time_point now) const {
@@ -83,17 +95,16 @@ std::optional<std::pair<node_id, log_index>> dispute_duties::lost_to(node_id sel
 }
 
 std::optional<payload> dispute_duties::take_command(const wire::ProgramState& programs, time_point now) {
-  const auto lists_it = [this](const wire::HandlerCall& one) {
-    return unlisted_->actor().empty() ||
-           (one.actor() == unlisted_->actor() && one.message() == unlisted_->message());
-  };
-  if (unlisted_ && (now >= propose_until_ || std::ranges::any_of(programs.disputes(), lists_it)))
-    unlisted_.reset();
-  if (!unlisted_ || now < propose_at_)
+  auto call = unlisted_.take_due(now, [&programs](const wire::HandlerCall& disputed) {
+    return std::ranges::any_of(programs.disputes(), [&disputed](const wire::HandlerCall& one) {
+      return disputed.actor().empty() ||
+             (one.actor() == disputed.actor() && one.message() == disputed.message());
+    });
+  });
+  if (!call)
     return std::nullopt;
-  propose_at_ = now + dispute_proposed_every;
   wire::ProgramCommand command;
-  *command.mutable_dispute() = *unlisted_;
+  *command.mutable_dispute() = std::move(*call);
   return payload{command.SerializeAsString()};
 }
 

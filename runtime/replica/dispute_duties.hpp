@@ -4,6 +4,7 @@
 #pragma once
 
 #include "runtime/replica/dispute_inquiry.hpp"
+#include "runtime/replica/repeated_proposal.hpp"
 #include "runtime/replica/replica_view.hpp"
 
 namespace quorate {
@@ -17,16 +18,18 @@ public:
   /// Takes a DIGESTS.
   void heard(node_id from, const wire::ResultExchange& msg, const replica_view& group, effects& o);
   void tick(const replica_view& group, effects& o);
-  /// An administrator has decided an open dispute.
-  void name_winner(node_id winner, time_point now);
+  /// An administrator has decided an open dispute. Does nothing unless `winner` is among the possible ones.
+  void name_winner(node_id winner, const replica_view& group, time_point now);
   /// A snapshot has replaced the state.
   void state_replaced() { open_.reset(); }
 
-  [[nodiscard]] bool is_open() const { return open_.has_value(); }
   /// Whether the inquiry still needs this replica's log, which a repair or a truncation would erase.
   [[nodiscard]] bool needs_log(time_point now) const;
   /// Whether no state is known to hold, although the members have had time to report.
   [[nodiscard]] bool is_undecided(time_point now) const;
+  /// If it is undecided: the members that are up and have executed the disputed batch. No other can repair the rest.
+  [[nodiscard]] std::optional<std::vector<node_id>> possible_winners(const replica_view& group,
+                                                                     time_point now) const;
   /// The member whose state replaces this one's, and the first differing batch.
   [[nodiscard]] std::optional<std::pair<node_id, log_index>> lost_to(node_id self) const;
   /// Returns a wire::ProgramCommand while a decided dispute is missing from `programs`.
@@ -44,9 +47,7 @@ private:
   void report(time_point now);
 
   std::optional<open_dispute> open_;
-  std::optional<wire::HandlerCall> unlisted_;
-  time_point propose_at_{};
-  time_point propose_until_{};
+  repeated_proposal unlisted_;
 };
 
 }  // namespace quorate

@@ -19,7 +19,7 @@ public:
   /// Replays the journal's batches on `state`, and begins forced epochs on the way. Throws `replay_mismatch` if `checked`.
   void recover(const journal_view& saved, const replica_setup& setup, executor& state, bool checked);
   void start(const store& state, effects& o);
-  /// Appends the batch that `state` has just executed, with the record that it has followed, if any.
+  /// Appends the batch that `state` has just executed, with its record, if any.
   void append(const placed_batch& entry, const executor& state, effects& o, const payload& record = {});
   /// The state has been replaced by one at `next`.
   void state_replaced(log_index next, effects& o);

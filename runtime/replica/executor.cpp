@@ -12,6 +12,7 @@
 #include "runtime/access/change_identity.hpp"
 #include "runtime/framework/effects/effect_rows.hpp"
 #include "runtime/framework/effects/service_rows.hpp"
+#include "runtime/framework/replicated/handler_effects.hpp"
 #include "runtime/framework/replicated/requested_message.hpp"
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/replica/batch_guard.hpp"
@@ -660,7 +661,7 @@ void executor::run_machine(open_batch& batch, bool awaited) {
     if (fresh[i].kind == command_kind::node)
       continue;
     // An exception's text may be the standard library's, which differs between builds: the state must not.
-    if (thrown)
+    if (thrown && !(programs_ && answer.body.ends_with(failure_texts::suspended)))
       answer.body = thrown_earlier;
     if (!fresh[i].idempotency.empty() && is_final(fresh[i], answer.code, thrown))
       once_.add(fresh[i].idempotency,

@@ -6,13 +6,27 @@
 
 namespace quorate {
 
+namespace {
+
+constexpr std::string_view handler_timed_out = "has exceeded cluster.timeouts.handler";
+
+}  // namespace
+
 void hang_watch::tick(duration batch_running_for, duration interval) {
   auto call =
       program_.crashes && batch_running_for >= interval ? program_.crashes->running(group_) : std::nullopt;
   running_for_ = call && call_ && call->is(*call_) ? running_for_ + interval : duration{};
   call_ = std::move(call);
   if (program_.handler_timeout > duration{} && running_for_ >= program_.handler_timeout)
-    abort("has exceeded cluster.timeouts.handler");
+    abort_command(handler_timed_out);
+}
+
+void hang_watch::tick_queries(duration interval) const {
+  if (!program_.crashes)
+    return;
+  program_.crashes->age_queries(interval);
+  if (program_.handler_timeout > duration{})
+    abort_queries(program_.handler_timeout, handler_timed_out);
 }
 
 std::optional<noted_call> hang_watch::slow_call() const {
@@ -20,6 +34,21 @@ std::optional<noted_call> hang_watch::slow_call() const {
 }
 
 void hang_watch::abort(std::string_view cause) const {
+  abort_command(cause);
+  if (program_.crashes && group_ == group_id{0})
+    abort_queries(crash_notes::slow_query_min, cause);
+}
+
+void hang_watch::abort_queries(duration age_min, std::string_view cause) const {
+  const auto queries = program_.crashes->mark_queries_older_than(age_min);
+  if (queries.empty())
+    return;
+  const auto& call = queries.front().call;
+  fatal_storage_error(describe_call(call.actor, call.message, call.key) + " " + std::string{cause} +
+                      "; start this node again, and the query is refused");
+}
+
+void hang_watch::abort_command(std::string_view cause) const {
   const auto slow = slow_call();
   const auto current = slow ? program_.crashes->running(group_) : std::nullopt;
   if (!slow || !current || !current->is(*slow) || !program_.crashes->mark_running(group_))

@@ -15,7 +15,9 @@ public:
 
   /// Call it every `interval`. It aborts a call that exceeds the timeout.
   void tick(duration batch_running_for, duration interval);
-  /// Does nothing unless a call has been running for a second.
+  /// The same for all queries of the node. Only group 0 calls it, whose replica never sleeps.
+  void tick_queries(duration interval) const;
+  /// Does nothing unless a call has been running for a second, or in group 0 any query for `crash_notes::slow_query_min`.
   void abort(std::string_view cause) const;
 
   /// The call that has been running for a second or more.
@@ -23,6 +25,9 @@ public:
   [[nodiscard]] duration running_for() const { return running_for_; }
 
 private:
+  void abort_command(std::string_view cause) const;
+  void abort_queries(duration age_min, std::string_view cause) const;
+
   program_settings program_;
   group_id group_;
   std::optional<noted_call> call_;

@@ -3,7 +3,7 @@
 
 #include "actors/disk_backed.hpp"
 #include "actors/machine_extensions.hpp"
-#include "runtime/replica/batch_record.hpp"
+#include "runtime/replica/batch_guard.hpp"
 #include "runtime/replica/copy_space.hpp"
 #include "runtime/replica/program_notes.hpp"
 #include "runtime/replica/program_state.hpp"
@@ -15,7 +15,6 @@ namespace quorate {
 namespace {
 
 constexpr duration records_in_memory_for = 2s;
-constexpr duration records_wanted_for = 10s;  // after a node has asked for some
 constexpr duration unconfirmed_held_for = 5s;
 constexpr duration step_held_for = 2s;
 constexpr duration announce_pause_min = 500ms;
@@ -28,18 +27,24 @@ constexpr int waive_after_suspicions = 30;
 program_duties::program_duties(const replica_setup& setup)
     : own_(setup.program), group_(setup.shard ? setup.shard->row->group() : 0),
       has_user_code_(!machine_extensions::of(*setup.machine).is_built_in()), agreement_(setup.self, own_.id),
-      archive_(setup.memory, setup.limits.bytes_max), hangs_(own_, group_) {}
+      archive_(setup.memory), hangs_(own_, group_) {}
+
+void program_duties::adopt(shared_programs programs, node_id self) {
+  programs_ = std::move(programs);
+  is_direct_ = !programs_ || (programs_->program() == own_.id && !agrees_on_results(*programs_) &&
+                              !has_crashed_alone(*programs_, self));
+}
 
 void program_duties::begin(const replica_view& group, effects& o) {
   auto& state = group.state.idle();
   state.watch_handlers(own_.crashes);
-  programs_ = state.programs();
-  is_direct_ = !programs_ || (programs_->program() == own_.id && !agrees_on_results(*programs_));
+  adopt(state.programs(), group.self());
   agreement_.advance(group.next());
   waiting_.reset();
   confirming_.reset();
+  crashed_in_.reset();
   trial_.reset();
-  archive_.clear();
+  archive_.expire(time_point::max());
   executed_alone_below_ = group.next();
   gate_.give_up_before(time_point::max(), o);
   if (programs_ && machine_extensions::of(*group.setup.machine).runs_actors())
@@ -84,10 +89,11 @@ result_agreement::advice program_duties::next_step(const placed_batch& batch, co
   if (!waiting_) {
     const auto& state = group.state.idle();
     const auto body = batch.value.body.view();
-    const auto is_own_to_execute = is_direct_ && !agreement_.votes().has_voted_at(next) &&
-                                   !(own_.crashes && own_.crashes->has_crash(group_, next));
-    if (is_own_to_execute || !state.calls_handlers(body))
+    const auto has_crashed = own_.crashes && own_.crashes->has_crash(group_, next);
+    if ((is_direct_ && !agreement_.votes().has_voted_at(next) && !has_crashed) || !state.calls_handlers(body))
       return {follow};
+    if (has_crashed)
+      crashed_in_ = crashed_call(*own_.crashes, group_, next, body);
     waiting_ = {next, state.input_of(body)};
   }
   // Its repair would have to replay these batches. This way the next snapshot is beyond them.
@@ -111,8 +117,7 @@ void program_duties::finish_trial(const replica_view& group, effects& o) {
   agreement_.add_tried(trial_->take_results(), situation(group), o);
 }
 
-void program_duties::executed(payload record, bool was_followed, log_index log_first,
-                              const replica_view& group, effects& o) {
+void program_duties::executed(payload record, log_index log_first, const replica_view& group, effects& o) {
   const auto& state = group.state.idle();
   const auto next = group.next();
   waiting_.reset();
@@ -123,17 +128,17 @@ void program_duties::executed(payload record, bool was_followed, log_index log_f
     // Batches from before the first announcement have not been watched.
     else if (machine_extensions::of(*group.setup.machine).runs_actors())
       gate_.require(next);
-    programs_ = state.programs();
-    is_direct_ = programs_->program() == own_.id && !agrees_on_results(*programs_);
+    adopt(state.programs(), group.self());
   }
+  if (auto call = std::exchange(crashed_in_, std::nullopt))
+    if (const auto applied = batch_record::parse(record.view()); applied && applied->crashes.empty())
+      crash_report_.begin(std::move(*call), o.now());
   if (!record.empty() && confirming_ != state.point().state_hash)
     executed_alone_below_ = next;
   if (!record.empty())
-    archive_.add({log_index{next.value - 1}, state.digest(), std::move(record)}, was_followed, o.now());
+    archive_.add({log_index{next.value - 1}, state.digest(), std::move(record)}, o.now());
   for (const auto& asked : archive_.take_due(next))
     serve(asked, log_first, group, o);
-  if (archive_.is_full())
-    archive_.expire({}, records_needed_from(group, o.now()), log_first, o);
 
   if (state.had_effects())
     gate_.require(next);
@@ -160,8 +165,6 @@ void program_duties::on(node_id from, const wire::ResultExchange& msg, log_index
     agreement_.on(from, msg, situation(group), o);
   if (!is_inquiry && (msg.kind() != wire::ResultExchange::FETCH || group.quarantine.active()))
     return;
-  if (is_inquiry || !is_member(group.state.record(), from))
-    records_wanted_until_ = o.now() + records_wanted_for;
   serve(is_inquiry ? result_archive::request{from, wire::ResultExchange::DIGESTS, log_index{msg.from()}}
                    : result_archive::request{from, wire::ResultExchange::APPLIED, log_index{msg.next()}},
         log_first, group, o);
@@ -204,31 +207,19 @@ void program_duties::step_aside(const replica_view& group, effects& o) {
 
 // --- upkeep --------------------------------------------------------------------------------------
 
-log_index program_duties::records_needed_from(const replica_view& group, time_point now) const {
-  const auto* disk = disk_backed::of(*group.setup.state);
-  if (disk != nullptr && !copy_space::may_hold_log(disk->space()))
-    return group.next();
-  auto from = now < records_wanted_until_ ? log_index{} : group.next();
-  for (const auto& [member, durable] : group.peers.durable())
-    if (member != group.self())
-      from = std::min(from, durable);
-  return from;
-}
-
-void program_duties::tick(log_index log_first, log_index backlog_end, bool is_disputed,
-                          const replica_view& group, effects& o) {
+void program_duties::tick(log_index backlog_end, const replica_view& group, effects& o) {
   if (own_.crashes)
     own_.crashes->forget(group_, group.peers.durable_of(group.self()));
+  if (group_ == group_id{0})
+    hangs_.tick_queries(group.setup.timings.applied_every);
   if (!programs_)
     return;
-  // With their records, the disputed batches can also be replayed after a crash.
-  if (is_disputed)
-    records_wanted_until_ = o.now() + records_wanted_for;
-  if (const auto before = o.now() - records_in_memory_for; archive_.has_older(before))
-    archive_.expire(before, records_needed_from(group, o.now()), log_first, o);
+  hangs_.tick(group.state.running_for(o.now()), group.setup.timings.applied_every);
+  const auto* disk = disk_backed::of(*group.setup.state);
+  has_room_for_records_ = disk == nullptr || copy_space::may_hold_log(disk->space());
+  archive_.expire(o.now() - records_in_memory_for);
   agreement_.votes().erase_rows(o);
   gate_.give_up_before(o.now() - unconfirmed_held_for, o);
-  hangs_.tick(group.state.running_for(o.now()), group.setup.timings.applied_every);
   if (is_direct_ && !group.state.running())
     trial_.reset();
   if (agreement_.waited(o.now()) < waive_after_suspicions * group.setup.timings.suspect_after)
@@ -239,10 +230,9 @@ void program_duties::tick(log_index log_first, log_index backlog_end, bool is_di
     force(backlog_end, group, o);
 }
 
-void program_duties::rest(log_index log_first, const replica_view& group, effects& o) {
+void program_duties::rest() {
   trial_.reset();
-  if (archive_.has_older(time_point::max()))
-    archive_.expire(time_point::max(), records_needed_from(group, o.now()), log_first, o);
+  archive_.expire(time_point::max());
 }
 
 bool program_duties::has_outdated_announcement(const replica_view& group) const {
@@ -276,6 +266,22 @@ std::optional<payload> program_duties::take_announcement(const replica_view& gro
   return payload{command.SerializeAsString()};
 }
 
+std::optional<payload> program_duties::take_crash_report(const replica_view& group, time_point now) {
+  auto call = crash_report_.take_due(now, [&](const wire::HandlerCall& crashed) {
+    return programs_->program() != own_.id || !group.is_member() ||
+           has_crashed_alone(*programs_, group.self()) ||
+           std::ranges::any_of(programs_->suspensions(),
+                               [&](const auto& one) { return is_same_call(one, crashed); });
+  });
+  if (!call || !group.takes_commands())
+    return std::nullopt;
+  wire::ProgramCommand command;
+  command.mutable_crash()->set_node(group.self().value);
+  command.mutable_crash()->set_program(own_.id);
+  *command.mutable_crash()->mutable_call() = std::move(*call);
+  return payload{command.SerializeAsString()};
+}
+
 std::optional<wire::Change> program_duties::step_once_confirmed(std::optional<wire::Change> due,
                                                                 log_index confirmed, time_point now) {
   // A step that is still due is offered again.
@@ -303,18 +309,18 @@ void program_duties::force(log_index backlog_end, const replica_view& group, eff
                                   "; one that only this member has acknowledged may change");
 }
 
-std::shared_ptr<const program_status> program_duties::status(bool is_undecided, const replica_view& group,
-                                                             time_point now) {
+std::shared_ptr<const program_status> program_duties::status(std::optional<std::vector<node_id>> winners,
+                                                             const replica_view& group, time_point now) {
   using std::chrono::floor;
   using std::chrono::seconds;
   if (!programs_)
     return nullptr;
   const auto waited = agreement_.waited(now) >= 2s ? floor<seconds>(agreement_.waited(now)) : seconds{};
-  if (auto slow = hangs_.slow_call(); slow || waited > seconds{} || is_undecided)
+  if (auto slow = hangs_.slow_call(); slow || waited > seconds{} || winners)
     return std::make_shared<const program_status>(program_status{
         programs_, waited,
         waited > seconds{} ? agreement_.missing_voters(situation(group)) : std::vector<node_id>{},
-        std::move(slow), floor<seconds>(hangs_.running_for()), is_undecided});
+        std::move(slow), floor<seconds>(hangs_.running_for()), std::move(winners)});
   if (!quiet_status_ || quiet_status_->state != programs_)
     quiet_status_ = std::make_shared<const program_status>(program_status{programs_});
   return quiet_status_;

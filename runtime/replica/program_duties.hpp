@@ -6,6 +6,7 @@
 #include "runtime/replica/batch_trial.hpp"
 #include "runtime/replica/confirmation_gate.hpp"
 #include "runtime/replica/hang_watch.hpp"
+#include "runtime/replica/repeated_proposal.hpp"
 #include "runtime/replica/replica_view.hpp"
 #include "runtime/replica/result_agreement.hpp"
 #include "runtime/replica/result_archive.hpp"
@@ -14,7 +15,7 @@ namespace quorate {
 
 /// A part of the replica. It is idle until a member has announced its program.
 /// Invariant: a batch with user code is executed directly only if all members have announced the group's program, this node has it,
-/// and the batch has not crashed it. Otherwise the replica follows a record. So the store never holds a result that is still open.
+/// and no call has crashed it there or alone. Otherwise the replica follows a record. So the store never holds a result that is still open.
 /// Source: docs/internals/programs.md.
 class program_duties {
 public:
@@ -36,9 +37,10 @@ public:
   [[nodiscard]] std::function<void()> begin_trial(std::vector<placed_batch> batches,
                                                   const replica_view& group);
   void finish_trial(const replica_view& group, effects& o);
-  /// After each batch, with its record. `was_followed`: see executor::take_record.
-  void executed(payload record, bool was_followed, log_index log_first, const replica_view& group,
-                effects& o);
+  /// After each batch, with its record.
+  void executed(payload record, log_index log_first, const replica_view& group, effects& o);
+  /// False while the disk is nearly full. Then the journal takes only the records that this replica has followed.
+  [[nodiscard]] bool has_room_for_records() const { return has_room_for_records_; }
 
   // --- messages
   /// Takes all kinds but CONFIRM and DIGESTS. The log begins at `log_first`.
@@ -50,14 +52,15 @@ public:
   [[nodiscard]] confirmation_gate& gate() { return gate_; }
 
   // --- upkeep
-  /// `backlog_end`: see batch_backlog. `is_disputed`: the members' states differ.
-  void tick(log_index log_first, log_index backlog_end, bool is_disputed, const replica_view& group,
-            effects& o);
+  /// `backlog_end`: see batch_backlog.
+  void tick(log_index backlog_end, const replica_view& group, effects& o);
   /// Frees the memory of a shard that is about to sleep.
-  void rest(log_index log_first, const replica_view& group, effects& o);
+  void rest();
   /// Returns a wire::ProgramCommand if this member's announcement is missing, and has not just been proposed.
   [[nodiscard]] std::optional<payload> take_announcement(const replica_view& group, time_point now);
   [[nodiscard]] bool lacks_announcement(const replica_view& group) const;
+  /// Returns a wire::ProgramCommand while the state lacks a call that has crashed this member, and that another has executed.
+  [[nodiscard]] std::optional<payload> take_crash_report(const replica_view& group, time_point now);
   /// Whether the group still counts this member's last program. A rolling restart must wait for that.
   [[nodiscard]] bool has_outdated_announcement(const replica_view& group) const;
 
@@ -69,9 +72,9 @@ public:
   // --- administrators
   void abort_slow_call() const { hangs_.abort("was aborted by an administrator"); }
   void force(log_index backlog_end, const replica_view& group, effects& o);
-  /// Null while this part is idle.
-  [[nodiscard]] std::shared_ptr<const program_status> status(bool is_undecided, const replica_view& group,
-                                                             time_point now);
+  /// Null while this part is idle. `winners`: see program_status.
+  [[nodiscard]] std::shared_ptr<const program_status> status(std::optional<std::vector<node_id>> winners,
+                                                             const replica_view& group, time_point now);
 
 private:
   struct held_step {
@@ -85,8 +88,7 @@ private:
              effects& o);
   void respond(const result_archive::response& found, log_index log_first, const replica_view& group,
                effects& o) const;
-  /// The first batch whose record another node may still ask for.
-  [[nodiscard]] log_index records_needed_from(const replica_view& group, time_point now) const;
+  void adopt(shared_programs programs, node_id self);
 
   program_settings own_;
   group_id group_;
@@ -101,12 +103,14 @@ private:
   std::optional<std::uint64_t> confirming_;  ///< the output of the batch that follows a majority's result
   std::shared_ptr<batch_trial> trial_;       ///< a running trial may outlive the replica
   result_archive archive_;
-  time_point records_wanted_until_{};
+  bool has_room_for_records_ = true;
   confirmation_gate gate_;
   hang_watch hangs_;
   log_index executed_alone_below_;  ///< the end of the last batch whose result may differ between members
   std::optional<held_step> held_step_;
 
+  std::optional<wire::HandlerCall> crashed_in_;  ///< the call of the next batch that has crashed this node
+  repeated_proposal crash_report_;
   time_point announce_at_{};
   duration announce_pause_{};
   std::shared_ptr<const program_status> quiet_status_;

@@ -18,6 +18,11 @@ void note_program_changes(const wire::ProgramState& before, const wire::ProgramS
   };
   note_new(before.suspensions(), after.suspensions(), " has crashed or hung, and is suspended");
   note_new(before.disputes(), after.disputes(), " has had different results on different nodes");
+  for (const auto& crash : after.crashes())
+    if (const auto& call = crash.call(); !has_crashed_alone(before, node_id{crash.node()}))
+      o.note(severity::error, describe_call(call.actor(), call.message(), call.key()) + " at index " +
+                                  std::to_string(call.index()) +
+                                  " has crashed or hung on one member only; see quorate program status");
   if (after.program() != before.program())
     o.note(severity::info, "a majority runs another program, whose handlers compute the results from now on");
   if (programs_differ(after) != programs_differ(before))

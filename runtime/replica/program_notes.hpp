@@ -8,7 +8,7 @@
 
 namespace quorate {
 
-/// Logs new suspensions and disputes, a new program of the group, and the start and end of differing programs.
+/// Logs new suspensions, disputes and crashes of members, a new program of the group, and the start and end of differing programs.
 void note_program_changes(const wire::ProgramState& before, const wire::ProgramState& after, effects& o);
 
 }  // namespace quorate

@@ -21,6 +21,40 @@ shared_programs unless_unchanged(const shared_programs& before, wire::ProgramSta
   return std::make_shared<const wire::ProgramState>(std::move(after));
 }
 
+void add_suspension(wire::ProgramState& programs, const wire::HandlerCall& call) {
+  auto& list = *programs.mutable_suspensions();
+  if (std::ranges::none_of(list, [&](const auto& one) { return is_same_call(one, call); }))
+    *list.Add() = call;
+  if (static_cast<std::size_t>(list.size()) > suspensions_max)
+    list.DeleteSubrange(0, 1);
+}
+
+/// If the same program has executed a call elsewhere, a minority's machines may be at fault, which must not stop a key. Crashes
+/// of a majority are the program's.
+void review_crashes(wire::ProgramState& programs, const wire::Epoch& record) {
+  erase_entries(*programs.mutable_crashes(), [&](const wire::MemberCrash& one) {
+    const auto* announced = announcement_of(programs, node_id{one.node()});
+    return one.program() != programs.program() || announced == nullptr ||
+           announced->program() != one.program();
+  });
+  const majority members{static_cast<std::size_t>(record.members_size())};
+  if (!members.reached(static_cast<std::size_t>(programs.crashes_size())))
+    return;
+  for (const auto& one : programs.crashes())
+    add_suspension(programs, one.call());
+  programs.clear_crashes();
+}
+
+void add_member_crash(wire::ProgramState& programs, const wire::MemberCrash& crash) {
+  if (crash.program() != programs.program() || has_crashed_alone(programs, node_id{crash.node()}))
+    return;
+  // Then another program may have executed the call.
+  if (programs_differ(programs))
+    add_suspension(programs, crash.call());
+  else
+    *programs.add_crashes() = crash;
+}
+
 /// A program that a majority has announced becomes the group's. It may have fixed the faults of the last one.
 void elect_program(wire::ProgramState& programs, const wire::Epoch& record) {
   erase_entries(*programs.mutable_announcements(),
@@ -76,6 +110,11 @@ shared_programs after_program_command(const shared_programs& programs, std::stri
   }
   if (command.has_dispute())
     add_dispute(next, command.dispute());
+  if (command.has_crash())
+    add_member_crash(next, command.crash());
+  erase_entries(*next.mutable_crashes(),
+                [&](const auto& one) { return one.call().index() < command.clear_below(); });
+  review_crashes(next, record);
   for (auto* list : {next.mutable_suspensions(), next.mutable_disputes()})
     erase_entries(*list, [&](const auto& one) { return one.index() < command.clear_below(); });
   return unless_unchanged(programs, std::move(next));
@@ -84,6 +123,7 @@ shared_programs after_program_command(const shared_programs& programs, std::stri
 shared_programs in_epoch(const shared_programs& programs, const wire::Epoch& record) {
   auto next = *programs;
   elect_program(next, record);
+  review_crashes(next, record);
   return unless_unchanged(programs, std::move(next));
 }
 
@@ -92,12 +132,8 @@ shared_programs with_suspensions(const shared_programs& programs,
   if (crashed.empty())
     return programs;
   auto next = *programs;
-  auto& list = *next.mutable_suspensions();
   for (const auto& call : crashed)
-    if (std::ranges::none_of(list, [&](const auto& one) { return is_same_call(one, call); }))
-      *list.Add() = call;
-  if (const auto surplus = list.size() - static_cast<int>(suspensions_max); surplus > 0)
-    list.DeleteSubrange(0, surplus);
+    add_suspension(next, call);
   return unless_unchanged(programs, std::move(next));
 }
 
@@ -105,6 +141,10 @@ const wire::ProgramAnnouncement* announcement_of(const wire::ProgramState& progr
   const auto found =
       std::ranges::find(programs.announcements(), node.value, &wire::ProgramAnnouncement::node);
   return found == programs.announcements().end() ? nullptr : &*found;
+}
+
+bool has_crashed_alone(const wire::ProgramState& programs, node_id node) {
+  return std::ranges::count(programs.crashes(), node.value, &wire::MemberCrash::node) > 0;
 }
 
 bool is_same_call(const wire::HandlerCall& a, const wire::HandlerCall& b) {

@@ -30,6 +30,8 @@ inline constexpr std::size_t disputes_max = 16;
 /// Returns null if the node has announced nothing.
 [[nodiscard]] const wire::ProgramAnnouncement* announcement_of(const wire::ProgramState& programs,
                                                                node_id node);
+/// Whether a call has crashed this member and spared the majority.
+[[nodiscard]] bool has_crashed_alone(const wire::ProgramState& programs, node_id node);
 /// Whether two calls have the same actor, message type and key.
 [[nodiscard]] bool is_same_call(const wire::HandlerCall& a, const wire::HandlerCall& b);
 

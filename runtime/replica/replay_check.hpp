@@ -31,7 +31,7 @@ public:
   /// Ends the replay, and saves the digests that were missing.
   void start(effects& o);
 
-  /// Saves the digest of the batch that has just been applied, and the record that it has followed, if any.
+  /// Saves the digest of the batch that has just been applied, and its record, if any.
   void applied(const executor& state, effects& o, const payload& record = {}) const;
 
   /// A batch's row. A replay follows its batch_record, if it has one, and calls no user code.
@@ -42,8 +42,6 @@ public:
   };
   [[nodiscard]] static std::string key_of(log_index index);
   [[nodiscard]] static std::optional<saved_result> read(journal_row&& row);
-  /// \pre the record is not empty
-  static void save(const saved_result& result, effects& o);
   /// The journal keeps values in memory and batches on disk, so a record poses as a batch. Equal results share it.
   [[nodiscard]] static batch_ref as_batch(const saved_result& result);
   static void drop_below(log_index first, effects& o);
@@ -53,6 +51,8 @@ public:
   [[nodiscard]] static journal_op erasure(group_id group);
 
 private:
+  /// \pre the record is not empty
+  static void save(const saved_result& result, effects& o);
   void save(log_index index, const batch_digest& digest, effects& o) const;
 
   bool has_user_code_;

@@ -382,7 +382,7 @@ void replica::publish_stats(out& o) {
   figures.catching_up = !lag_.has_caught_up() || desk_.is_publishing();
   if (has_programs()) {
     figures.catching_up = figures.catching_up || programs_->has_outdated_announcement(group());
-    figures.programs = programs_->status(disputes_->is_undecided(o.now()), group(), o.now());
+    figures.programs = programs_->status(disputes_->possible_winners(group(), o.now()), group(), o.now());
   }
   figures.waiting = intake_.size();
   figures.sessions = state_.sessions();

@@ -94,7 +94,7 @@ void replica::sleep_when_idle(out& o) {
       !shard_->sleep.try_to_sleep(o.now()))
     return;
   if (programs_)
-    programs_->rest(log_.entries().first(), group(), o);
+    programs_->rest();
   resting_.set_wake_up(group(), o);
   o.send_now(setup_.self, shard_sleeps{true});
   watch_timers(o);

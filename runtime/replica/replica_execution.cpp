@@ -152,7 +152,9 @@ void replica::take_in(const placed_batch& entry, std::vector<outcome> results, t
   if (shard_)
     shard_->load.executed(results, o.now() - began);
   auto [record, was_followed] = state_.idle().take_record();
-  log_.append(entry, state_.idle(), o, was_followed ? record : payload{});
+  // With its record, a replay calls no handler, which may have changed or may read a clock.
+  const auto saves_record = was_followed || (programs_ && programs_->has_room_for_records());
+  log_.append(entry, state_.idle(), o, saves_record ? record : payload{});
   cuts_.update_views(group(), o);
   tell_rules();
   divergence_.applied(next(), state_.point().state_hash);
@@ -163,7 +165,7 @@ void replica::take_in(const placed_batch& entry, std::vector<outcome> results, t
     if (has_programs() && !programs_->programs()->disputes().empty() &&
         state_.idle().programs()->disputes().empty())
       quarantine_.forget_repairs();
-    programs_->executed(std::move(record), was_followed, log_.entries().first(), group(), o);
+    programs_->executed(std::move(record), log_.entries().first(), group(), o);
     // The others' hashes may be here already.
     if (!gate_->is_open())
       gate_->confirm(divergence_.agreed_now(), o);

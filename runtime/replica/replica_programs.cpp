@@ -67,9 +67,8 @@ void replica::on(node_id from, const wire::ResultExchange& msg, out& o) {
 }
 
 void replica::on(node_id, const program_request& msg, out& o) {
-  if (!has_programs())
+  if (!programs_ || (!has_programs() && msg.what != program_request::kind::abort))
     return;
-  const auto& programs = *programs_->programs();
   switch (msg.what) {
   case program_request::kind::abort:
     return programs_->abort_slow_call();
@@ -77,7 +76,7 @@ void replica::on(node_id, const program_request& msg, out& o) {
     programs_->force(backlog_.end(), group(), o);
     return run_backlog(o);
   case program_request::kind::resume:
-    if (group().takes_commands() && !(programs.suspensions().empty() && programs.disputes().empty())) {
+    if (group().takes_commands() && lists_faults(*programs_->programs())) {
       wire::ProgramCommand command;
       command.set_clear_below(next().value);
       propose_own(command_kind::program, payload{command.SerializeAsString()}, o);
@@ -86,7 +85,7 @@ void replica::on(node_id, const program_request& msg, out& o) {
   case program_request::kind::winner:
     if (const auto named = std::ranges::find(roster_.members, msg.node, &member::name);
         named != roster_.members.end())
-      disputes_->name_winner(named->id, o.now());
+      disputes_->name_winner(named->id, group(), o.now());
     return serve_programs(o);
   }
 }
@@ -95,7 +94,7 @@ void replica::serve_programs(out& o) {
   if (!programs_)
     return;
   if (programs_->lacks_announcement(group()) || programs_->gate().holds_messages() ||
-      disputes_->needs_log(o.now()))
+      disputes_->needs_log(o.now()) || disputes_->is_undecided(o.now()))
     keep_awake(shard_sleep::work::shared, o);
   if (auto announcement = programs_->take_announcement(group(), o.now()))
     propose_own(command_kind::program, std::move(*announcement), o);
@@ -103,6 +102,8 @@ void replica::serve_programs(out& o) {
     return;
   if (auto dispute = disputes_->take_command(*programs_->programs(), o.now()))
     propose_own(command_kind::program, std::move(*dispute), o);
+  if (auto crash = programs_->take_crash_report(group(), o.now()))
+    propose_own(command_kind::program, std::move(*crash), o);
   if (const auto lost = disputes_->lost_to(setup_.self); lost && !quarantine_.active())
     enter_quarantine(lost->second.next(), o);
 }
@@ -110,7 +111,7 @@ void replica::serve_programs(out& o) {
 void replica::tick_programs(out& o) {
   if (!programs_)
     return;
-  programs_->tick(log_.entries().first(), backlog_.end(), disputes_->is_open(), group(), o);
+  programs_->tick(backlog_.end(), group(), o);
   disputes_->tick(group(), o);
   serve_programs(o);
 }

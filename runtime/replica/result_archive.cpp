@@ -16,34 +16,20 @@ constexpr std::uint64_t archive_read = std::uint64_t{1} << 62;
 
 }  // namespace
 
-result_archive::result_archive(const role_limits& memory, std::uint64_t journal_bytes_max)
-    : share_(memory.share()), bytes_max_(memory.of("replica.records_bytes_max", archive_bytes_max)),
-      journal_bytes_max_(journal_bytes_max) {}
+result_archive::result_archive(const role_limits& memory)
+    : share_(memory.share()), bytes_max_(memory.of("replica.records_bytes_max", archive_bytes_max)) {}
 
-void result_archive::add(replay_check::saved_result result, bool is_saved, time_point now) {
+void result_archive::add(replay_check::saved_result result, time_point now) {
   bytes_ += result.record.size();
-  recent_.push_back({std::move(result), is_saved, now});
+  recent_.push_back({std::move(result), now});
+  expire({});
 }
 
-void result_archive::expire(time_point before, log_index needed_from, log_index first, effects& o) {
-  for (; !saved_.empty() && saved_.front().first < first; saved_.pop_front())
-    saved_bytes_ -= saved_.front().second;
-  for (; !recent_.empty() && (is_full() || recent_.front().added_at < before); recent_.pop_front()) {
-    const auto& [result, is_saved, added_at] = recent_.front();
-    const auto bytes = result.record.size();
-    bytes_ -= bytes;
-    if (is_saved || result.index < std::max(needed_from, first) || saved_bytes_ + bytes > journal_bytes_max_)
-      continue;
-    replay_check::save(result, o);
-    saved_.emplace_back(result.index, bytes);
-    saved_bytes_ += bytes;
+void result_archive::expire(time_point before) {
+  while (!recent_.empty() && (bytes_ > share_.of(bytes_max_) || recent_.front().added_at < before)) {
+    bytes_ -= recent_.front().result.record.size();
+    recent_.pop_front();
   }
-}
-
-void result_archive::clear() {
-  recent_.clear();
-  saved_.clear();
-  bytes_ = saved_bytes_ = 0;
 }
 
 std::deque<result_archive::entry>::const_iterator result_archive::first_from(log_index index) const {

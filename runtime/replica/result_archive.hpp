@@ -11,24 +11,15 @@
 
 namespace quorate {
 
-/// The records of the last moments are in memory. They go to the journal only if a node may still need them, so a group whose
-/// members are all up writes none.
+/// The records of the last moments are in memory, and older ones are read from the journal.
 /// Durability: none is needed. Without a record, a replica tries its own handlers against the digest, and then takes a snapshot.
 class result_archive {
 public:
-  /// The journal takes at most `journal_bytes_max` of these records at a time.
-  result_archive(const role_limits& memory, std::uint64_t journal_bytes_max);
+  explicit result_archive(const role_limits& memory);
 
-  /// `is_saved`: the batch's row has the record already.
-  void add(replay_check::saved_result result, bool is_saved, time_point now);
-  /// Drops the records that are older than `before`, or exceed the memory, and saves those from `needed_from` on. The log
-  /// begins at `first`.
-  void expire(time_point before, log_index needed_from, log_index first, effects& o);
-  [[nodiscard]] bool is_full() const { return bytes_ > share_.of(bytes_max_); }
-  [[nodiscard]] bool has_older(time_point time) const {
-    return !recent_.empty() && recent_.front().added_at < time;
-  }
-  void clear();
+  void add(replay_check::saved_result result, time_point now);
+  /// Drops the records that are older than `before`, or exceed the memory.
+  void expire(time_point before);
 
   struct request {
     node_id peer;
@@ -49,7 +40,6 @@ public:
 private:
   struct entry {
     replay_check::saved_result result;
-    bool is_saved = false;
     time_point added_at;
   };
 
@@ -57,11 +47,8 @@ private:
 
   memory_share share_;
   std::size_t bytes_max_;
-  std::uint64_t journal_bytes_max_;
   std::deque<entry> recent_;
   std::size_t bytes_ = 0;
-  std::deque<std::pair<log_index, std::size_t>> saved_;  ///< by `expire`, with their sizes
-  std::uint64_t saved_bytes_ = 0;
   std::map<node_id, request> waiting_;
   std::map<token, request> reading_;
 };

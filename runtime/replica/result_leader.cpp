@@ -54,11 +54,12 @@ bool result_leader::is_own_turn(const result_position& at, const wire::ProgramSt
                                 node_id leader) const {
   auto candidates = at.members;
   std::erase_if(candidates, [this](node_id member) { return !is_present(member); });
-  const auto has_other_program = [&](node_id member) {
-    return program_of(member, programs) != programs.program();
+  const auto avoid = [&candidates](const auto& is_unfit) {
+    if (!std::ranges::all_of(candidates, is_unfit))
+      std::erase_if(candidates, is_unfit);
   };
-  if (!std::ranges::all_of(candidates, has_other_program))
-    std::erase_if(candidates, has_other_program);
+  avoid([&](node_id member) { return program_of(member, programs) != programs.program(); });
+  avoid([&](node_id member) { return has_crashed_alone(programs, member); });
   if (std::ranges::count(candidates, leader) > 0)
     return leader == self_;
   return !candidates.empty() && candidates.front() == self_;

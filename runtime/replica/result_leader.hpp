@@ -8,7 +8,7 @@
 namespace quorate {
 
 /// The leader keeps its role unless it is absent, or a member with the group's program can replace one with another. Then the
-/// first such member takes over. Safety does not depend on this choice.
+/// first such member takes over. One that a call has crashed alone comes last. Safety does not depend on this choice.
 class result_leader {
 public:
   result_leader(node_id self, std::uint64_t program) : self_(self), program_(program) {}

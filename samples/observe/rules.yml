@@ -282,7 +282,7 @@ groups:
     for: 1m
     labels: {severity: critical}
     annotations:
-      summary: "A group of {{ $labels.cluster }} has waited for a handler's result for {{ $value | humanizeDuration }}."
+      summary: "A request in {{ $labels.cluster }} has waited for a handler's result for {{ $value | humanizeDuration }}."
       runbook: docs/operations/monitoring.md#quoratehandlerstuck
   - alert: QuorateProgramsDiffer
     expr: max by (cluster) (quorate_program_groups_differing) > 0

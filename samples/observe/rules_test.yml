@@ -347,7 +347,7 @@ tests:
     alertname: QuorateHandlerStuck
     exp_alerts:
     - exp_labels: {severity: critical, cluster: demo}
-      exp_annotations: {summary: "A group of demo has waited for a handler's result for 4m 0s.", runbook: docs/operations/monitoring.md#quoratehandlerstuck}
+      exp_annotations: {summary: "A request in demo has waited for a handler's result for 4m 0s.", runbook: docs/operations/monitoring.md#quoratehandlerstuck}
   - eval_time: 20m
     alertname: QuorateHandlerFault
     exp_alerts:

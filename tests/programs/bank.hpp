@@ -12,7 +12,7 @@ namespace programs_test {
 struct Deposit {
   std::string name;
   std::int64_t amount = 0;
-  std::string mistake = {};  ///< "crash" or "clock"
+  std::string mistake = {};  ///< "crash", "flaky" or "clock"
   std::string forward_to = {};
   QUORATE_FIELDS(Deposit, name, amount, mistake, forward_to)
 };
@@ -65,12 +65,24 @@ inline int& crash_count() {
   return count;
 }
 
+/// How many more of the calls with the mistake "flaky" crash.
+inline int& flaky_crashes_left() {
+  static int count = 0;
+  return count;
+}
+
+inline int& flaky_call_count() {
+  static int count = 0;
+  return count;
+}
+
 struct release {
   std::int64_t fee = 0;
   bool is_fixed = false;
 
   void make(const std::string& mistake) const {
-    if (mistake != "crash" || is_fixed)
+    flaky_call_count() += mistake == "flaky" ? 1 : 0;
+    if (is_fixed || (mistake != "crash" && (mistake != "flaky" || flaky_crashes_left()-- <= 0)))
       return;
     ++crash_count();
     quorate::test_cluster::crash_in_handler();
@@ -148,6 +160,7 @@ struct bank {
                  .repairs_replicas = true},
                 program()} {
     crash_count() = 0;
+    flaky_crashes_left() = 0;
     wall_clock_ticks() = 0;
     static_cast<void>(look("nobody"));
     cluster.run_for(2s);

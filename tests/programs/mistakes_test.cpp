@@ -56,6 +56,41 @@ TEST_CASE("a crashing command is refused and named, and repeating it ends no nod
   }
 }
 
+TEST_CASE("a member that a call has crashed alone is named, and takes the others' results from then on") {
+  bank b;
+  const auto calls_of_deposit = [&b] {
+    flaky_call_count() = 0;
+    b.deposit({"bob", 1, "flaky"});
+    b.cluster.run_for(5s);
+    return flaky_call_count();
+  };
+  flaky_crashes_left() = 1;
+  calls_of_deposit();
+  CHECK(b.cluster.handler_faults() == faults{{true, "accounts", "programs_test::Deposit", "bob"}});
+  CHECK(calls_of_deposit() == 2);
+  for (auto node = 1; node <= 3; ++node) {
+    b.cluster.crash(node);
+    CHECK(calls_of_deposit() <= 2);
+    b.cluster.restart(node);
+    b.cluster.run_for(3s);
+  }
+  b.cluster.resume_handlers();
+  CHECK(calls_of_deposit() == 3);
+  CHECK(b.look("bob").amount == 6);
+  CHECK(crash_count() == 1);
+}
+
+TEST_CASE("a call that has crashed a majority is suspended, although one member has executed it") {
+  for (const auto& key : {std::string{"bob"}, std::string(500, 'k')}) {
+    bank b;
+    flaky_crashes_left() = 2;
+    b.deposit({key, 1, "flaky"});
+    b.cluster.run_for(5s);
+    CHECK(has_text(b.refused({key, 1, "flaky"}), "has crashed"));
+    CHECK(b.look(key).amount == 1);
+  }
+}
+
 TEST_CASE("a new program ends the suspensions") {
   bank b;
   b.refused({"bob", 1, "crash"});
@@ -138,6 +173,21 @@ TEST_CASE("a handler that reads a clock is named, the replicas become equal, and
       CHECK(b.look("ada") == account);
     }
     CHECK(b.look("bob").amount == 20);
+  }
+}
+
+TEST_CASE("nodes that crash just after a handler has read a clock start again") {
+  for (const auto nodes : {1, 3}) {
+    bank b{1, nodes};
+    const auto account = b.deposit({"ada", 10, "clock"});
+    b.cluster.run_for(1s);
+    for (auto node = 1; node <= nodes; ++node)
+      b.cluster.crash(node);
+    for (auto node = 1; node <= nodes; ++node)
+      b.cluster.restart(node);
+    b.cluster.run_for(10s);
+    CHECK(b.look("ada").amount == 10);
+    CHECK((nodes > 1 || b.look("ada") == account));
   }
 }
 

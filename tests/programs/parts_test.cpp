@@ -120,6 +120,53 @@ TEST_CASE("a query that has crashed is refused for its key, and after three keys
   CHECK(!query_guard{*node.notes, "request"}.enter({"bank", "Get", "ada"}));
 }
 
+TEST_CASE("a query that hangs can be counted as crashed, and the next one in its slot is young") {
+  using std::chrono::seconds;
+  noted_node node;
+  node.die_in(true, [&node](crash_notes::slot& slot) {
+    slot.enter_handler({"bank", "Get", "ada"});
+    {
+      const query_guard earlier{*node.notes, "request"};
+      node.notes->age_queries(seconds{6});
+      CHECK(node.notes->queries_older_than(seconds{5}).size() == 2);
+    }
+    const query_guard later{*node.notes, "request"};
+    node.notes->age_queries(seconds{1});
+    const auto marked = node.notes->mark_queries_older_than(seconds{5});
+    REQUIRE(marked.size() == 1);
+    CHECK(marked[0].running_for == seconds{7});
+  });
+  CHECK(query_guard{*node.notes, "request"}.enter({"bank", "Get", "ada"}));
+  CHECK(!query_guard{*node.notes, "request"}.refusal());
+}
+
+TEST_CASE("a crash while the programs differ suspends its call, unless another program has crashed") {
+  wire::Epoch record;
+  record.set_level(programs_level);
+  shared_programs programs;
+  const auto execute = [&](const wire::ProgramCommand& command) {
+    programs = after_program_command(programs, command.SerializeAsString(), record);
+  };
+  for (std::uint32_t node = 1; node <= 3; ++node)
+    record.add_members()->set_id(node);
+  for (std::uint32_t node = 1; node <= 3; ++node) {
+    wire::ProgramCommand command;
+    command.mutable_announce()->set_node(node);
+    command.mutable_announce()->set_program(node == 3 ? 7 : 8);
+    execute(command);
+  }
+  wire::ProgramCommand command;
+  command.mutable_crash()->set_node(3);
+  command.mutable_crash()->set_program(7);
+  execute(command);
+  CHECK(!lists_faults(*programs));
+  command.mutable_crash()->set_node(1);
+  command.mutable_crash()->set_program(8);
+  execute(command);
+  CHECK(programs->suspensions_size() == 1);
+  CHECK(programs->crashes().empty());
+}
+
 TEST_CASE("a record is read back, and one that is cut within an entry is refused") {
   record_writer writer{SIZE_MAX, 0};
   store_batch writes;

@@ -42,11 +42,10 @@ private:
     }
   }
 
-  /// A power loss needs a deterministic replay, so with clocks the nodes stop cleanly.
   void bounce_node() {
     const auto node = 1 + static_cast<int>(random_.below(static_cast<std::uint64_t>(nodes_)));
     send_load();
-    if (with_clocks_)
+    if (random_.chance(25))
       b_.cluster.stop(node);
     else
       b_.cluster.crash(node);
@@ -89,6 +88,11 @@ private:
       send_load();
       b_.cluster.run_for(2s);
       b_.cluster.heal();
+    } else if (!with_clocks_ && poisoned_ < 2 && draw < 8) {
+      flaky_crashes_left() = 1 + static_cast<int>(random_.below(2));
+      const auto name = "poison" + std::to_string(++poisoned_);
+      deposits_.emplace_back(name, b_.cluster.request(b_.money, Deposit{name, 100, "flaky"}));
+      send_load();
     } else if (!with_clocks_ && poisoned_ < 2) {
       const auto reply =
           b_.cluster.request(b_.money, Deposit{"poison" + std::to_string(++poisoned_), 100, "crash"});

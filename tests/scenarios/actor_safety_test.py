@@ -3,16 +3,21 @@
 import base64
 import contextlib
 import http.client
+import json
 import resource
 import subprocess
+import sys
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 import full_disk_test
-from cluster import BUILD, TIMEOUT_SECONDS, Cluster, wait_until
+from cluster import BUILD, ROOT, TIMEOUT_SECONDS, Cluster, wait_until
 from damaged_state_test import flip_bit
 from full_disk_test import in_private_mounts
+
+sys.path.append(str(ROOT / "tests/released"))
+from archived_cluster import ArchivedCluster  # noqa: E402
 
 PROGRAM = BUILD / "tests/scenarios/actor_node/fragile_node"
 PLAIN = ""
@@ -45,6 +50,10 @@ def create_keyspace(node, replicas):
     node.wait_until_stable("books")
 
 
+def groups_with_programs(node):
+    return len(node.ok("GET", "/programs").json()["groups"])
+
+
 def last_line(node):
     """Waits until the node has ended with a failure."""
     assert node.process.wait(TIMEOUT_SECONDS) != 0
@@ -71,16 +80,49 @@ def kill_after_writes(node, scope):
 
 
 class Replay(unittest.TestCase):
+    def test_a_changed_program_keeps_the_recorded_results(self):
+        for scope, mode in (PLAIN, {}), (SHARDED, {"EMBEDDED": "1"}):
+            with self.subTest(scope=scope), Cluster(1, tls=False) as cluster:
+                [node] = cluster.start(program=PROGRAM)
+                create_keyspace(node, 1)
+                wait_until("the announcements", lambda node=node: groups_with_programs(node) == 3)
+                kill_after_writes(node, scope)
+                self.assertEqual(total(node.start(program=PROGRAM, RELEASE="doubling", **mode), scope), 7)
+                add(node, scope, 1)
+                self.assertEqual(total(node, scope), 9)
+
+
+class ReplayBelowLevel9(unittest.TestCase):
+    """There are no records, so a replay calls the handlers."""
+
+    def kill_after_write(self, scope):
+        self.cluster = self.enterContext(ArchivedCluster(BUILD, "95101da/raft-stopped"))
+        self.cluster.program = PROGRAM
+        self.cluster.start()
+        settings = json.dumps({"shards": 2, "replicas": 3, "machine": "services"})
+        wait_until("the keyspace", lambda: self.cluster.request("n1", SHARDED, "PUT", settings)[0] < 300)
+        self.call("n1", scope, "Add", amount=7)
+        for node in self.cluster.members:
+            self.assertEqual(self.call(node, scope, "Total"), 7)
+        self.assertEqual(self.cluster.request("n1", "/kv/later?timeout_ms=60000", "PUT", "1")[0], 200)
+        self.cluster.kill()
+
+    def call(self, node, scope, message, **fields):
+        path = f"{scope}/actors/ledger/{message}?wait=true&timeout_ms=60000"
+        return wait_until(message, lambda: (
+            got := self.cluster.request(node, path, "POST", json.dumps(fields)))[0] == 200 and got)[1]
+
     def check_refused(self, scope, place):
-        with Cluster(1, tls=False) as cluster:
-            [node] = cluster.start(program=PROGRAM)
-            create_keyspace(node, 1)
-            kill_after_writes(node, scope)
-            for mode in ({}, {"EMBEDDED": "1"}):
-                line = last_line(node.start(program=PROGRAM, RELEASE="doubling", **mode))
-                self.assertRegex(line, rf"replays the log differently .* index \d+ of group {place}")
-                self.assertIn('"fragile.Add" of the actor "ledger"', line)
-            self.assertEqual(total(node.start(program=PROGRAM), scope), 7)
+        self.kill_after_write(scope)
+        for mode in ({}, {"EMBEDDED": "1"}):
+            process = self.cluster.spawn("n1", PROGRAM, f"--config-file={self.cluster.config}", "--node=n1",
+                                         f"--data-dir={self.cluster.path / 'n1'}", RELEASE="doubling", **mode)
+            self.assertNotEqual(process.wait(TIMEOUT_SECONDS), 0)
+            line = self.cluster.log("n1").splitlines()[-1]
+            self.assertRegex(line, rf"replays the log differently .* index \d+ of group {place}")
+            self.assertIn('"fragile.Add" of the actor "ledger"', line)
+        self.cluster.start()
+        self.assertEqual(self.call("n1", scope, "Total"), 7)
 
     def test_a_changed_handler_stops_the_node_and_changes_nothing(self):
         self.check_refused(PLAIN, "0,")
@@ -89,14 +131,12 @@ class Replay(unittest.TestCase):
         self.check_refused(SHARDED, r'\d+ \(shard \d of the keyspace "books"\)')
 
     def test_an_accepted_replay_has_the_new_results(self):
-        with Cluster(1, tls=False) as cluster:
-            [node] = cluster.start(program=PROGRAM)
-            create_keyspace(node, 1)
-            add(node, PLAIN, 1)
-            kill_after_writes(node, SHARDED)
-            run_offline(node, "--accept-replay")
-            node.start(program=PROGRAM, RELEASE="doubling")
-            self.assertEqual((total(node, PLAIN), total(node, SHARDED)), (2, 14))
+        self.kill_after_write(SHARDED)
+        for node in self.cluster.members:
+            self.assertEqual(self.cluster.offline(node, "--accept-replay").returncode, 0)
+            self.cluster.launch(node, RELEASE="doubling")
+        self.cluster.wait_until_healthy()
+        self.assertEqual(self.call("n1", SHARDED, "Total"), 14)
 
 
 class OfflineTools(unittest.TestCase):

@@ -152,6 +152,33 @@ class Hangs(FaultCase):
         self.assertIn("has exceeded cluster.timeouts.handler", self.node.log())
         self.check_totals(SHARDED, 5)
 
+    def test_a_query_that_hangs_is_named_and_aborted(self):
+        for settings in "", "timeouts { handler = 2s }":
+            with self.subTest(settings=settings):
+                self.open(1, settings=settings)
+                with contextlib.suppress(OSError, http.client.HTTPException):
+                    call(self.node, SHARDED, "Await", timeout_ms=1000, file=str(self.cluster.path / "never"))
+                if not settings:
+                    self.assertIn("fragile.Await of the actor ledger", self.await_finding("hanging_handler"))
+                    self.assertGreaterEqual(self.node.gauge("handler_running_seconds"), 5)
+                    self.cli("program", "abort")
+                self.await_restarts(1)
+                self.check_refused(SHARDED, "Await", file="/")
+                self.doCleanups()
+
+    def test_a_call_that_hangs_on_one_node_is_not_suspended(self):
+        self.open()
+        self.supervisor.replace(self.cluster.nodes[2], program=PROGRAM, STALL_SUFFIX="-missing")
+        fields = {"file": str(self.cluster.path)}
+        self.assertEqual(call(self.node, PLAIN, "Stall", **fields).status, 200)
+        self.await_finding("hanging_handler")
+        self.cli("program", "abort")
+        self.assertIn("has crashed or hung only on n3", self.await_finding("member_crash"))
+        self.assertEqual(reached(lambda: call(self.cluster.nodes[2], PLAIN, "Stall", **fields)).status, 200)
+        self.check_totals(PLAIN, 7)
+        self.assertEqual(self.supervisor.restarts, {"n3": 1})
+        self.assertIn("only on n3", self.cli("program", "resume"))
+
 
 class Disputes(FaultCase):
     def test_a_handler_that_is_not_deterministic_is_named_and_keeps_working(self):
@@ -172,7 +199,10 @@ class Disputes(FaultCase):
             self.supervisor.replace(node, program=PROGRAM, RELEASE="random")
         add(self.node, PLAIN, 1)
         self.await_finding("undecided_dispute")
-        self.assertIn("must name a node", self.cli("program", "winner", "n9", code=1))
+        self.assertIn("must name a node", self.node.request("POST", "/programs/winner?node=n9").json()["message"])
+        self.assertIn("that n3 can win", self.cli("program", "winner", "n3", code=3))
+        for node in self.cluster.nodes[:2]:
+            node.ok("POST", "/programs/winner?node=n3")
         self.cli("program", "winner", "n2")
         self.await_finding("dispute")
         self.assertEqual(reached(lambda: call(self.node, PLAIN, "Add", amount=1)).json(), 7)

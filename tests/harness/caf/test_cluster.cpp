@@ -271,16 +271,19 @@ std::vector<handler_fault> test_cluster::handler_faults() {
   // The nodes report at this interval.
   run_for(node_timings{}.applied_every);
   std::vector<handler_fault> faults;
-  const auto add = [&faults](const auto& calls, bool has_crashed) {
-    for (const auto& call : calls)
-      if (const handler_fault fault{has_crashed, call.actor(), call.message(), call.key()};
-          std::ranges::count(faults, fault) == 0)
-        faults.push_back(fault);
+  const auto add = [&faults](const wire::HandlerCall& call, bool has_crashed) {
+    if (const handler_fault fault{has_crashed, call.actor(), call.message(), call.key()};
+        std::ranges::count(faults, fault) == 0)
+      faults.push_back(fault);
   };
   for (const auto node : local_nodes().nodes())
     for (const auto& group : programs_of(local_nodes(), node).groups) {
-      add(group.status->state->suspensions(), true);
-      add(group.status->state->disputes(), false);
+      for (const auto& call : group.status->state->suspensions())
+        add(call, true);
+      for (const auto& crash : group.status->state->crashes())
+        add(crash.call(), true);
+      for (const auto& call : group.status->state->disputes())
+        add(call, false);
     }
   return faults;
 }
