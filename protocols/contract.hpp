@@ -71,6 +71,8 @@ struct protocol {
   /// How many barriers its learner keeps open at once; at most `open_barriers::overlapping_max` are used.
   /// Above 1, the learner must honour `barrier::keep_from`, as `open_barriers` does.
   std::size_t barriers_max = 1;
+  /// Other members may learn of a commit a few milliseconds late, unless its learner gets `announce_commits`.
+  bool announces_lazily = false;
 };
 
 }  // namespace quorate

@@ -8,6 +8,7 @@ namespace quorate {
 QUORATE_TEXT_OF_LIST(propose, commands)
 QUORATE_TEXT_OF_LIST(withdraw_proposal, ids)
 QUORATE_TEXT_OF_LIST(proposal_withdrawn, ids)
+QUORATE_TEXT_OF(announce_commits, "")
 QUORATE_TEXT_OF(step_aside, std::to_string(m.id.value))
 QUORATE_TEXT_OF(stepped_aside, std::to_string(m.id.value))
 QUORATE_TEXT_OF(delivered, text(m.value.id) + " at " + std::to_string(m.at.value))

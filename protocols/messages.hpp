@@ -80,6 +80,11 @@ struct barrier {
   token keep_from{};
 };
 
+/// replica -> learner, only if the protocol `announces_lazily`: this node waits for the other members to execute its last batch.
+struct announce_commits {
+  static constexpr std::string_view name = "announce_commits";
+};
+
 /// learner -> replica.
 struct reached {
   static constexpr std::string_view name = "reached";
@@ -100,6 +105,7 @@ QUORATE_LOCAL_MESSAGE(delivered, replica)
 QUORATE_LOCAL_MESSAGE(fast_forward, learner)
 QUORATE_LOCAL_MESSAGE(forget, acceptor)
 QUORATE_LOCAL_MESSAGE(barrier, learner)
+QUORATE_LOCAL_MESSAGE(announce_commits, learner)
 QUORATE_LOCAL_MESSAGE(reached, replica)
 QUORATE_LOCAL_MESSAGE(fell_behind, replica)
 

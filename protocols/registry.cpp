@@ -21,7 +21,7 @@ namespace {
 std::vector<protocol>& all() {
   static std::vector<protocol> protocols{
       protocol{"mencius", true, &mencius::check_options, &mencius::make_roles, &mencius::register_messages,
-               types_of(mencius::wire_messages{}), open_barriers::overlapping_max},
+               types_of(mencius::wire_messages{}), open_barriers::overlapping_max, true},
       protocol{"paxos", true, &paxos::check_options, &paxos::make_roles, &paxos::register_messages,
                types_of(paxos::wire_messages{}), open_barriers::overlapping_max},
       protocol{"raft", false, &raft::check_options, &raft::make_roles, &raft::register_messages,

@@ -171,6 +171,13 @@ void learner::on(node_id from, const Reads& msg, out& o) {
   tell_settled(o);
 }
 
+void learner::on(node_id from, const announce_commits&, out& o) {
+  if (from != self_)
+    return;
+  tidings_.tell_all(o.now());
+  tell_settled(o);
+}
+
 void learner::tell_settled(out& o) {
   if (!owners_tell_)
     return;

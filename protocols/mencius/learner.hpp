@@ -55,7 +55,7 @@ public:
                      reached, fell_behind>;
   using handles =
       messages<Votes, with_payload<Body>, Position, Ask, Facts, with_payload<Chosen>, Forgotten, BarrierReply,
-               Began, Tell, Refused, Settled, Reads, NextSlot, fast_forward, barrier>;
+               Began, Tell, Refused, Settled, Reads, NextSlot, fast_forward, barrier, announce_commits>;
   static constexpr role_kind kind = role_kind::learner;
   static constexpr role_kind place = kind;  ///< the former name
 
@@ -82,6 +82,7 @@ public:
   void on(node_id from, const NextSlot& msg, out& o);
   void on(node_id from, const fast_forward& msg, out& o);
   void on(node_id from, const barrier& msg, out& o);
+  void on(node_id from, const announce_commits& msg, out& o);
   void on(timer_tag tag, out& o);
 
   /// The lowest slot that is not delivered.

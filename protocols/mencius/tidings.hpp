@@ -77,6 +77,11 @@ public:
   void orders(lane l, time_point now) { by_lane_[l].orders_until = now + busy_for_; }
   /// This member reads.
   void reads(lane l, time_point now) { by_lane_[l].reads_until = now + busy_for_; }
+  /// All members are to be told at once, as if they were reading.
+  void tell_all(time_point now) {
+    for (auto& p : by_lane_)
+      p.reads_until = std::max(p.reads_until, now + 2 * busy_every);
+  }
 
   /// When somebody is to be told something; nothing: all is told.
   [[nodiscard]] std::optional<time_point> next_due(time_point now) const {

@@ -152,6 +152,10 @@ void group::start(node_identity& who) {
     const auto* known = name == own->name ? own : find ? find(name) : nullptr;
     return known == nullptr ? std::size_t{1} : known->barriers_max;
   };
+  r.announces_lazily = [own = node_.ordering, find = node_.find_protocol](const std::string& name) {
+    const auto* known = name == own->name ? own : find ? find(name) : nullptr;
+    return known != nullptr && known->announces_lazily;
+  };
   r.machine = machine;
   r.state = node_.state;
   r.timings = node_.timings;

@@ -170,6 +170,8 @@ private:
   /// Proposes this member's announcement and a dispute, and gives up a state that has lost one.
   void serve_programs(out& o);
   void tick_programs(out& o);
+  /// Makes the protocol tell the other members of this node's last batch at once.
+  void hasten_confirmation(out& o);
   /// Takes the receipts for other groups out of the last batch's results.
   void answer_once_confirmed(std::vector<outcome>& results, out& o);
   void request_repair(out& o);

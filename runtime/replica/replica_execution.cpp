@@ -171,6 +171,8 @@ void replica::take_in(const placed_batch& entry, std::vector<outcome> results, t
       gate_->confirm(divergence_.agreed_now(), o);
     if (!gate_->is_open())
       answer_once_confirmed(results, o);
+    if (!gate_->is_open() && value.id.node == setup_.self && state_.idle().had_effects())
+      hasten_confirmation(o);
   }
   auto told = intake_.waiting().take(std::move(results));
   if (const auto own = told.edges.find(setup_.self); own != told.edges.end()) {

@@ -116,6 +116,12 @@ void replica::tick_programs(out& o) {
   serve_programs(o);
 }
 
+void replica::hasten_confirmation(out& o) {
+  if (epochs_.is_open() && is_member() && setup_.announces_lazily &&
+      setup_.announces_lazily(state_.record().protocol()))
+    o.send_now(group().to_epoch(), setup_.self, announce_commits{});
+}
+
 void replica::answer_once_confirmed(std::vector<outcome>& results, out& o) {
   std::vector<outcome> receipts;
   for (const auto position : state_.idle().receipts())

@@ -42,6 +42,8 @@ struct replica_setup {
   std::optional<shard_replica_setup> shard = std::nullopt;  ///< set if the group is a shard
   /// Returns `protocol::barriers_max` of the protocol with this name. Null: one barrier at a time.
   std::function<std::size_t(const std::string& protocol)> barriers_max = {};
+  /// The same for `protocol::announces_lazily`. Null: none does.
+  std::function<bool(const std::string& protocol)> announces_lazily = {};
   bool checks_replay = true;                        ///< false if `machine` only stands in for the cluster's
   std::shared_ptr<execution_threads> threads = {};  ///< null: batches are executed in the replica's own steps
   plan_gate may_follow_plan = {};

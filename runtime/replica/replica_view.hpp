@@ -28,9 +28,9 @@ inline constexpr role_kind destination_of<wire::ReadPoint> = role_kind::replica;
 
 /// Most messages use `send_now`: a request reveals nothing, and a majority has each executed batch on disk.
 using replica_out =
-    outbox<propose, withdraw_proposal, step_aside, fast_forward, forget, barrier, outcomes, withdrawn,
-           read_job, query_results, wire::Applied, wire::ReadPoint, catch_up, log_part, log_gone, came_to,
-           other_begun, peer_lags, hash_state, replica_stats, replica_load, ready, client_outcomes,
+    outbox<propose, withdraw_proposal, step_aside, fast_forward, forget, barrier, announce_commits, outcomes,
+           withdrawn, read_job, query_results, wire::Applied, wire::ReadPoint, catch_up, log_part, log_gone,
+           came_to, other_begun, peer_lags, hash_state, replica_stats, replica_load, ready, client_outcomes,
            quarantined, stop_serving, serve_again, state_moved, clock_moved, handover, epoch_began,
            record_changed, epochs_retired, not_a_member, client_replies, cluster_changed, shard_progress,
            shard_sleeps, client_requests, keyspace_requests, lag_status, wire::ResultExchange>;

@@ -59,8 +59,8 @@ std::set<std::string> names_of(std::span<const message_type* const> types) {
 template <class... Roles>
 std::set<std::string> taken_from_members() {
   std::set<std::string> names;
-  const auto contract =
-      names_of(types_of(messages<propose, withdraw_proposal, step_aside, fast_forward, forget, barrier>{}));
+  const auto contract = names_of(types_of(
+      messages<propose, withdraw_proposal, step_aside, fast_forward, forget, barrier, announce_commits>{}));
   const auto add = [&](std::span<const message_type* const> types) {
     for (const auto* type : types)
       if (!contract.contains(type->name))
