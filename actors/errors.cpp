@@ -91,6 +91,8 @@ std::string_view to_string(errc code) {
     return "too_few_nodes";
   case errc::no_instance:
     return "no_instance";
+  case errc::cancelled:
+    return "cancelled";
   }
   return "unknown";
 }

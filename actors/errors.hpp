@@ -59,6 +59,7 @@ enum class errc : std::uint8_t {
   too_few_nodes,     ///< for the keyspace's replicas
   // Pools (docs/guides/pools.md):
   no_instance,  ///< none was reachable by the deadline: not executed
+  cancelled,    ///< by its caller, before it had started: not executed
 };
 
 [[nodiscard]] std::string_view to_string(errc code);

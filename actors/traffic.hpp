@@ -77,7 +77,8 @@ struct client_request {
   bool about_cut = false;  ///< of a write with `from_node`: `body` is a cuts::Command
   /// A write is a call of a pool, and `body` is as for a replicated actor. A read returns a pool_wire::Survey.
   bool for_pool = false;
-  bool is_idempotent = false;  ///< of such a call: it may run again if its node fails
+  bool is_idempotent = false;     ///< of such a call: it may run again if its node fails
+  bool cancels_on_close = false;  ///< likewise: its client cancels it by closing the connection
 };
 
 /// All requests that one turn of the gateway's event loop has.

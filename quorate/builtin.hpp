@@ -15,6 +15,7 @@
 // subscription ends when it is cancelled, when the subscriber exits, or with `subscription_ended`.
 #pragma once
 
+#include "quorate/broadcast.hpp"
 #include "quorate/errors.hpp"
 
 #include <caf/actor.hpp>
@@ -285,6 +286,7 @@ CAF_ADD_TYPE_ID(quorate_builtin, (quorate::request_options))
 CAF_ADD_TYPE_ID(quorate_builtin, (quorate::event_info))
 CAF_ADD_TYPE_ID(quorate_builtin, (quorate::event_wait))
 CAF_ADD_TYPE_ID(quorate_builtin, (quorate::awaited_event))
+CAF_ADD_TYPE_ID(quorate_builtin, (quorate::broadcast_result))
 CAF_END_TYPE_ID_BLOCK(quorate_builtin)
 
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::kv_put)
@@ -312,3 +314,4 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::request_options)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::event_info)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::event_wait)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::awaited_event)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::broadcast_result)

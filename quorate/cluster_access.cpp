@@ -140,7 +140,8 @@ caf::actor cluster_access::find_or_spawn(const std::string& name, std::set<std::
 
 caf::actor cluster_access::find_or_spawn_pool(const std::string& name, std::set<std::string> signatures,
                                               std::vector<handle_operation> operations,
-                                              std::chrono::milliseconds timeout) {
+                                              std::chrono::milliseconds timeout,
+                                              const std::stop_token& stop) {
   if (timeout.count() <= 0 || timeout > limits::pool_time_max)
     throw std::invalid_argument{"the timeout of a pool's handle is " + std::to_string(timeout.count()) +
                                 " ms; it must be from 1 ms to 24 hours"};
@@ -149,7 +150,8 @@ caf::actor cluster_access::find_or_spawn_pool(const std::string& name, std::set<
   for (const auto& operation : operations)
     kind += operation.is_idempotent ? 'i' : '-';
   const std::lock_guard lock{registry_->mutex};
-  auto& handle = registry_->handles[{kind, name, signatures}];
+  caf::actor unshared;
+  auto& handle = stop.stop_possible() ? unshared : registry_->handles[{kind, name, signatures}];
   if (!handle)
     handle = spawn_handle(system_, {.connection = registry_->connection,
                                     .operations = std::move(operations),
@@ -158,7 +160,8 @@ caf::actor cluster_access::find_or_spawn_pool(const std::string& name, std::set<
                                     .requests_max = registry_->options.requests_max,
                                     .bytes_max = registry_->options.bytes_max,
                                     .make_error = &detail::to_error,
-                                    .calls_pool = true});
+                                    .calls_pool = true,
+                                    .stop = stop});
   return handle;
 }
 

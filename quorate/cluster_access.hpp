@@ -31,6 +31,7 @@
 #include <functional>
 #include <memory>
 #include <set>
+#include <stop_token>
 #include <string>
 #include <utility>
 #include <vector>
@@ -215,7 +216,7 @@ public:
         name, detail::handle_of<Class, Messages...>::operations(name), keyspace);
   }
 
-  /// Returns the handle of the pool or singleton `name` (quorate/pool.hpp), without contacting the cluster. Each call
+  /// Returns the handle of the pool, singleton or virtual actors `name` (quorate/pool.hpp), without contacting the cluster. Each call
   /// gets its response or an error within `timeout`. Throws std::invalid_argument unless that is 1 ms to 24 hours.
   template <class Pool>
   [[nodiscard]] typename Pool::handle pool(const std::string& name,
@@ -223,6 +224,28 @@ public:
     using handle = typename Pool::handle;
     return caf::actor_cast<handle>(find_or_spawn_pool(
         name, system_.message_types<handle>(), detail::pool_handle<Pool, handle>::operations(name), timeout));
+  }
+  /// The same with a new handle, whose calls are cancelled once a stop is requested. Those that have not started get
+  /// `not_executed` with the cause "cancelled". A running handler can see the request, and its response is still returned.
+  template <class Pool>
+  [[nodiscard]] typename Pool::handle pool(const std::string& name, std::chrono::milliseconds timeout,
+                                           const std::stop_token& stop) {
+    using handle = typename Pool::handle;
+    return caf::actor_cast<handle>(find_or_spawn_pool(name, system_.message_types<handle>(),
+                                                      detail::pool_handle<Pool, handle>::operations(name),
+                                                      timeout, stop));
+  }
+
+  /// Returns a handle that takes the pool's messages, calls one instance on each of its nodes, and responds with a
+  /// `broadcast_result`. It needs the grant `write` for all keys of the pool. Otherwise it is like `pool`.
+  template <class Pool>
+  [[nodiscard]] auto broadcast(const std::string& name,
+                               std::chrono::milliseconds timeout = std::chrono::seconds{30},
+                               const std::stop_token& stop = {}) {
+    using calls = detail::pool_handle<Pool, typename Pool::handle>;
+    using handle = typename calls::broadcast_handle;
+    return caf::actor_cast<handle>(find_or_spawn_pool(name, system_.message_types<handle>(),
+                                                      calls::broadcast_operations(name), timeout, stop));
   }
 
   /// Returns the handle of the workflow `name` (quorate/workflow.hpp), like `actor`.
@@ -441,7 +464,8 @@ private:
   caf::actor find_or_spawn(const std::string& name, std::set<std::string> signatures,
                            std::vector<handle_operation> operations, const std::string& keyspace);
   caf::actor find_or_spawn_pool(const std::string& name, std::set<std::string> signatures,
-                                std::vector<handle_operation> operations, std::chrono::milliseconds timeout);
+                                std::vector<handle_operation> operations, std::chrono::milliseconds timeout,
+                                const std::stop_token& stop = {});
   [[nodiscard]] const std::shared_ptr<backend>& connection() const;
   [[nodiscard]] subscription start_reader(event_reader_setup setup);
   /// Returns each group's response to a query for the actors' service.

@@ -22,7 +22,7 @@ caf::error detail::to_error(const failure& failed) {
   if (failed.code == errc::unknown_outcome)
     code = request_error::unknown_outcome;
   else if (never_ordered(failed.code) || failed.code == errc::no_such_keyspace ||
-           failed.code == errc::no_instance)
+           failed.code == errc::no_instance || failed.code == errc::cancelled)
     code = request_error::not_executed;
   return caf::make_error(code, failed.message, std::string{to_string(failed.code)});
 }

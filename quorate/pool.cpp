@@ -32,7 +32,50 @@ caf::error error_of_exception(std::exception_ptr& thrown) {
   }
 }
 
+/// CAF has no other hook between an actor's mailbox and its handlers.
+class guarded_behavior final : public caf::detail::behavior_impl {
+public:
+  guarded_behavior(caf::behavior inner, std::shared_ptr<instance_state> state)
+      : behavior_impl(inner.timeout()), inner_(std::move(inner)), state_(std::move(state)) {}
+
+  bool invoke(caf::detail::invoke_result_visitor& respond, caf::message& content) override {
+    if (const auto call = state_->current_call();
+        call == 0 || state_->calls.begin(call, state_->shared->now())) {
+      // The handler may replace this behavior, which CAF then keeps until the message is done.
+      state_->guarded_call = call;
+      const auto is_handled = inner_(respond, content);
+      state_->guarded_call = 0;
+      return is_handled;
+    }
+    caf::error skipped{caf::sec::request_timeout};
+    respond(skipped);
+    return true;
+  }
+  void handle_timeout() override { inner_.handle_timeout(); }
+
+private:
+  caf::behavior inner_;
+  std::shared_ptr<instance_state> state_;
+};
+
 }  // namespace
+
+bool pool_call_status::is_cancelled() const {
+  const auto open = state_->calls.find(call_);
+  return open ? open->is_cancelled : call_ != 0;
+}
+
+std::chrono::nanoseconds pool_call_status::time_left() const {
+  if (call_ == 0)
+    return std::chrono::nanoseconds::max();
+  const auto open = state_->calls.find(call_);
+  return open ? std::max(open->deadline - state_->shared->now(), duration{}) : duration{};
+}
+
+void detail::guard_calls(caf::behavior& behavior, std::shared_ptr<instance_state> state) {
+  if (behavior)
+    behavior.assign(caf::behavior::impl_ptr{caf::make_counted<guarded_behavior>(behavior, std::move(state))});
+}
 
 cluster_access& instance_context::cluster() const {
   auto& pool = *state_->shared;

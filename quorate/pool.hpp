@@ -31,6 +31,24 @@
 
 namespace quorate {
 
+/// Whether anybody still waits for a call. It can be kept beyond its handler, and used from any thread.
+class pool_call_status {
+public:
+  pool_call_status(std::shared_ptr<instance_state> state, std::uint64_t call)
+      : state_(std::move(state)), call_(call) {}
+
+  /// True once the caller has cancelled it, and after it has got a result.
+  [[nodiscard]] bool is_cancelled() const;
+  /// Until the deadline. 0 after that, and after the call has got a result.
+  [[nodiscard]] std::chrono::nanoseconds time_left() const;
+  /// Whether it is cancelled, or has no time left.
+  [[nodiscard]] bool should_stop() const { return is_cancelled() || time_left().count() == 0; }
+
+private:
+  std::shared_ptr<instance_state> state_;
+  std::uint64_t call_;
+};
+
 /// What an instance knows of its place in the cluster. Copies refer to the same instance.
 class instance_context {
 public:
@@ -40,7 +58,7 @@ public:
   /// functions unless the pool is `detached`. It is valid as long as this object.
   [[nodiscard]] cluster_access& cluster() const;
 
-  /// Of a singleton: higher than the token of every earlier instance, for `state::fence`. 0 in a pool.
+  /// Higher than the token of every earlier instance of this singleton or key, for `state::fence`. 0 in a pool.
   [[nodiscard]] std::uint64_t token() const { return state_->token; }
   /// False once this instance is being replaced, or its lease may have ended. The process can freeze right after
   /// the call, so only the token protects a write. From any thread.
@@ -49,6 +67,11 @@ public:
   /// The sender of the call that is being handled, such as "user/alice" or "pool/billing". Empty if it is
   /// anonymous, and in handlers of other messages. Only the instance may call it.
   [[nodiscard]] std::string user() const { return state_->current_user(); }
+  /// The call that is being handled. In handlers of other messages it never stops. Only the instance may call it.
+  [[nodiscard]] pool_call_status call() const { return {state_, state_->current_call()}; }
+
+  /// The key of a virtual actor's instance. Empty in a pool or singleton.
+  [[nodiscard]] const std::string& key() const { return state_->key; }
 
   [[nodiscard]] const std::string& pool() const { return state_->shared->pool; }
   [[nodiscard]] const std::string& node() const { return state_->shared->node; }
@@ -68,6 +91,8 @@ namespace detail {
 [[nodiscard]] failure read_handler_error(const caf::error& error);
 /// Called by an instance before its function runs. Returns false if the instance is no longer wanted.
 [[nodiscard]] bool prepare_instance(caf::scheduled_actor& self, instance_state& state);
+/// Makes an instance's first behavior skip the calls that are cancelled or late when it gets to them.
+void guard_calls(caf::behavior& behavior, std::shared_ptr<instance_state> state);
 
 template <class Pool, class Response, class Message>
 void add_pool_message(pool_definition& pool, std::type_identity<caf::result<Response>(Message)>) {
@@ -107,6 +132,16 @@ template <class Pool, class... Signatures>
 void add_pool_messages(pool_definition& pool, std::type_identity<caf::typed_actor<Signatures...>>) {
   (add_pool_message<Pool>(pool, std::type_identity<Signatures>{}), ...);
 }
+
+template <class Pool, class Message>
+inline constexpr bool has_pool_key = requires(const Message& message) {
+  Pool::key(message);
+};
+template <class Pool, class Handle>
+inline constexpr bool has_all_keys = false;
+template <class Pool, class... Responses, class... Messages>
+inline constexpr bool has_all_keys<Pool, caf::typed_actor<caf::result<Responses>(Messages)...>> =
+    (has_pool_key<Pool, Messages> && ...);
 
 template <class Function>
 struct instance_types {
@@ -152,6 +187,7 @@ pool_definition define_pool(std::string name, Function function, pool_options op
       if (!prepare_instance(*self, *state))
         return types::behavior::make_empty_behavior();
       auto behavior = call_instance_function(*shared, self, instance_context{state});
+      guard_calls(behavior.unbox(), state);
       state->on_started();
       return behavior;
     };
@@ -182,6 +218,18 @@ template <class Pool, class Function>
   return detail::define_pool<Pool>(std::move(name), std::move(function), std::move(options), true);
 }
 
+/// The same with one instance for each key in the whole cluster. It starts with the key's first call, has a fencing token, and
+/// ends after `options.idle` without a call. It needs feature level 9.
+template <class Pool, class Function>
+[[nodiscard]] pool_definition make_virtual_actors(std::string name, Function function,
+                                                  pool_options options = {}) {
+  static_assert(detail::has_all_keys<Pool, typename Pool::handle>,
+                "quorate: virtual actors need a `static std::string key(const Message&)` for each message");
+  auto pool = detail::define_pool<Pool>(std::move(name), std::move(function), std::move(options), false);
+  pool.is_virtual = true;
+  return pool;
+}
+
 /// The replicated actors, pools and singletons of a node. Constructors take it in place of a list of its parts.
 struct cluster_program {
   std::vector<replicated_actor> actors = {};
@@ -195,7 +243,7 @@ struct cluster_program {
   }
 };
 
-/// A result of `replicate`, `make_pool`, `make_singleton` or `make_program`.
+/// A result of `replicate`, `make_pool`, `make_singleton`, `make_virtual_actors` or `make_program`.
 template <class Part>
 concept cluster_program_part = std::derived_from<Part, replicated_actor> ||
     std::same_as<Part, pool_definition> || std::same_as<Part, cluster_program>;

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "quorate/actor_traits.hpp"
+#include "quorate/builtin.hpp"
 #include "quorate/codec.hpp"
 #include "runtime/framework/handles/handle_operation.hpp"
 
@@ -21,6 +22,14 @@ inline constexpr bool is_idempotent = [] {
   else
     return false;
 }();
+
+using pool_response_decoder = message_or_failure (*)(const completed_request&);
+
+[[nodiscard]] actor_request make_broadcast(std::string_view pool, std::string_view name,
+                                           std::string_view message);
+/// Returns a broadcast_result, whose values `decode` reads.
+[[nodiscard]] message_or_failure decode_broadcast(const completed_request& done,
+                                                  pool_response_decoder decode);
 
 template <class Pool, class Handle>
 struct pool_handle {
@@ -52,6 +61,22 @@ struct pool_handle<Pool, caf::typed_actor<caf::result<Responses>(Messages)...>> 
     return {{caf::type_id_v<Messages>,
              [pool](const caf::message& m) { return encode(pool, m.get_as<Messages>(0)); },
              &decode<Responses>, is_idempotent<Pool, Messages>}...};
+  }
+
+  using broadcast_handle = caf::typed_actor<caf::result<broadcast_result>(Messages)...>;
+
+  template <class Message, class Response>
+  static handle_operation broadcast_operation(const std::string& pool) {
+    return {caf::type_id_v<Message>,
+            [pool](const caf::message& m) {
+              return make_broadcast(pool, cached_message_name<Message>(), encode_value(m.get_as<Message>(0)));
+            },
+            [](const completed_request& done) { return decode_broadcast(done, &decode<Response>); },
+            is_idempotent<Pool, Message>};
+  }
+
+  static std::vector<handle_operation> broadcast_operations(const std::string& pool) {
+    return {broadcast_operation<Messages, Responses>(pool)...};
   }
 };
 

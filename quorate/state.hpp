@@ -349,6 +349,10 @@ public:
   /// (see instance_context::token). A message without a key has a fence for its actor. With access control, it also rejects
   /// every client but that singleton. It needs feature level 8.
   void fence(std::string_view name, std::uint64_t token) { effects_of(call_).fence(call_, name, token); }
+  /// The same for one key of the virtual actors `name`, whose other keys have other tokens. It needs feature level 9.
+  void fence(std::string_view name, std::string_view key, std::uint64_t token) {
+    effects_of(call_).fence_key(call_, name, key, token);
+  }
 
 private:
   template <class>

@@ -176,6 +176,8 @@ public:
 
   /// Runs the cluster until an instance of this singleton runs, and returns its node. Throws std::runtime_error after 30 s.
   [[nodiscard]] int node_of(const std::string& singleton);
+  /// The same for the node that has this key of virtual actors, whether or not the key has an instance.
+  [[nodiscard]] int node_of(const std::string& virtual_actors, std::string_view key);
 
   /// Starts a successor of this singleton and leaves the old instance running, as after a freeze of its process. Calls go to
   /// the successor. It returns the old instance, with its timers and its stale token; requests to it show whether the

@@ -66,7 +66,10 @@ constexpr const char* help_footer = R"(Config file keys (* required):
       user              user whose rights the instances have; default: all data
       drain             time for open calls when the node stops; default 10s
       handler-timeout   replace an instance that takes longer to start or respond; default 5min
-      lease             how long a singleton is gone after its node fails; default 5s
+      lease             how long a singleton or a key is gone after its node fails; default 5s
+      idle              end a virtual actor's instance after this long without a call; default 2min
+      keys-max          virtual actors' instances per node; default 100000
+      cancel-abandoned  cancel the calls of callers that are gone; default false
   cluster.replace_after               minimum downtime before a standby replaces a member; default never
   cluster.replace_empty               true: accept a member's new, empty disk automatically
   cluster.program-id                  replaces the build ID, for builds that compute the same results

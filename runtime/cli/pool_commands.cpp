@@ -17,7 +17,13 @@ namespace {
 std::vector<std::string> pool_node_row(const nlohmann::json& pool, const nlohmann::json& node) {
   const auto number = [&](const char* name) { return node.value(name, std::uint64_t{0}); };
   const auto is_singleton = pool.value("singleton", false);
-  std::vector<std::string> row{text_of(pool, "name"), is_singleton ? "singleton" : "pool"};
+  const auto is_virtual = pool.contains("partitions");
+  const auto instances = is_virtual
+                             ? std::to_string(number("keys"))
+                             : std::to_string(number("running")) + "/" + std::to_string(number("instances"));
+  std::vector<std::string> row{text_of(pool, "name"), is_singleton ? "singleton"
+                                                      : is_virtual ? "virtual"
+                                                                   : "pool"};
   if (!node.value("reachable", false)) {
     row.insert(row.end(), {text_of(node, "name"), node.contains("reachable") ? "unreachable" : "no-nodes",
                            "-", "-", "-", "-"});
@@ -27,13 +33,14 @@ std::vector<std::string> pool_node_row(const nlohmann::json& pool, const nlohman
                          node.value("draining", false)                                ? "draining"
                          : node.value("stuck", false)                                 ? "stuck"
                          : is_singleton && !node.contains("token")                    ? "standby"
+                         : is_virtual && number("instances") == 0                     ? "standby"
+                         : is_virtual && number("running") < number("instances")      ? "draining"
                          : node.value("hanging", false)                               ? "hanging"
                          : node.value("failed_calls_in_a_row", 0) >= failed_calls_min ? "failing"
                          : number("running") >= number("instances")                   ? "running"
                          : number("failures_in_a_row") > 0                            ? "failing"
                                                                                       : "starting",
-                         std::to_string(number("running")) + "/" + std::to_string(number("instances")),
-                         std::to_string(number("load")), std::to_string(number("completed")),
+                         instances, std::to_string(number("load")), std::to_string(number("completed")),
                          std::to_string(number("restarts"))});
   return row;
 }
@@ -62,7 +69,9 @@ int run_pool_call(const invocation& args) {
       std::min<std::uint64_t>(settings.timeout_ms - settings.timeout_ms / 10, deadline_ms_max);
   const request call{.method = "POST",
                      .target = "/pools/" + args.segment("pool") + "/" + args.segment("message") +
-                               parameters({{"timeout_ms", std::to_string(deadline_ms)}}),
+                               parameters({{"timeout_ms", std::to_string(deadline_ms)},
+                                           {"broadcast", args.has("--broadcast") ? "true" : ""},
+                                           {"cancel_on_close", args.has("--cancel-on-exit") ? "true" : ""}}),
                      .body = read_value(args.text("body")),
                      .repeat = repetition::never};
   // A failed command earlier in a pipeline must not become a message with default fields.
@@ -70,8 +79,16 @@ int run_pool_call(const invocation& args) {
     throw std::invalid_argument{
         "standard input is empty: pass the message as JSON, or {} for default fields"};
   auto to = settings.cluster();
-  print_json(ask(to, call).body);
-  return done;
+  const auto response = ask(to, call).body;
+  print_json(response);
+  if (!args.has("--broadcast"))
+    return done;
+  const auto nodes = list_of(parse_object(response), "nodes");
+  const auto failures =
+      std::count_if(nodes.begin(), nodes.end(), [](const auto& node) { return node.contains("failure"); });
+  if (failures > 0)
+    print_note("the call has failed on " + count_text(static_cast<std::uint64_t>(failures), "node"));
+  return failures > 0 ? failed : done;
 }
 
 int run_reset_fences(const invocation& args) {
@@ -112,7 +129,9 @@ void add_pool_commands(command& root) {
            R"(quorate pool call renderer Render '{"order":"o1"}')",
            {text_value("pool", "Name of the pool or singleton").required(),
             text_value("message", "Name of the message type, with or without its package").required(),
-            text_value("body", "The message as JSON, or - for standard input (default: {})")},
+            text_value("body", "The message as JSON, or - for standard input (default: {})"),
+            flag("--broadcast", "Call one instance on each of the pool's nodes; fail if any call fails"),
+            flag("--cancel-on-exit", "Cancel the call if this command is interrupted")},
            run_pool_call);
   pool.add_data("reset-fences",
                 "Make actors forget a singleton's highest token; print the number of changed groups",

@@ -9,11 +9,24 @@ namespace {
 
 /// `pools_level` of the nodes, whose headers the command line does not use.
 constexpr int level_with_pools = 8;
+constexpr int level_with_virtual_actors = 9;
 constexpr int pool_surveys_max = 3;
 
 bool has_running_instance(const nlohmann::json& pool) {
   return std::ranges::any_of(list_of(pool, "nodes"),
                              [](const nlohmann::json& node) { return node.value("running", 0) > 0; });
+}
+
+/// Of virtual actors.
+int unheld_partitions(const nlohmann::json& pool) {
+  auto left = pool.value("partitions", 0);
+  for (const auto& node : list_of(pool, "nodes"))
+    left -= node.value("instances", 0);
+  return std::max(left, 0);
+}
+
+bool is_fully_served(const nlohmann::json& pool) {
+  return has_running_instance(pool) && unheld_partitions(pool) == 0;
 }
 
 void check_pool(const nlohmann::json& pool, std::vector<finding>& findings) {
@@ -27,6 +40,12 @@ void check_pool(const nlohmann::json& pool, std::vector<finding>& findings) {
          nodes.empty() ? "No node runs it. Check its name and its nodes, in the program and in cluster.pools."
                        : std::string{"Start its nodes, and look for failures in their logs."} +
                              (is_singleton ? " A singleton also needs a majority." : "")});
+  else if (const auto unheld = unheld_partitions(pool); unheld > 0)
+    findings.push_back(
+        {"pool_instances", "",
+         subject + " has " + count_text(static_cast<std::uint64_t>(unheld), "partition") + " without a node",
+         "The other nodes take them within the pool's lease, if they have a majority. Otherwise see their "
+         "logs."});
   for (const auto& node : nodes) {
     const auto name = text_of(node, "name");
     // A node keeps its count of failures after a singleton has moved on.
@@ -78,7 +97,7 @@ void check_waiting_calls(const std::vector<node_report>& reports, std::vector<fi
 nlohmann::json settled_pools(endpoints to) {
   for (int surveys = 1;; ++surveys) {
     auto page = parse_object(ask(to, {"GET", "/pools", {}, {}, false, repetition::no_retry}).body);
-    if (surveys == pool_surveys_max || std::ranges::all_of(list_of(page, "pools"), has_running_instance))
+    if (surveys == pool_surveys_max || std::ranges::all_of(list_of(page, "pools"), is_fully_served))
       return page;
     std::this_thread::sleep_for(std::chrono::milliseconds{500});
   }
@@ -104,7 +123,13 @@ std::vector<finding> diagnose_pools(common settings, const std::vector<node_repo
   try {
     const auto page = settled_pools(settings.cluster());
     for (const auto& pool : list_of(page, "pools"))
-      check_pool(pool, findings);
+      if (pool.contains("partitions") &&
+          source->view.value("level", level_with_virtual_actors) < level_with_virtual_actors)
+        findings.push_back({"pool_level", "",
+                            "the virtual actors " + text_of(pool, "name") + " need feature level 9",
+                            "Upgrade all nodes, then raise it with quorate level."});
+      else
+        check_pool(pool, findings);
   } catch (const std::runtime_error& e) {
     findings.push_back({"unchecked", "", std::string{"the pools were not checked: "} + e.what(),
                         "Run quorate doctor again.", true});

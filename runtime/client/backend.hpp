@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <stop_token>
 #include <string>
 #include <vector>
 
@@ -33,6 +34,7 @@ public:
     /// If positive, this is a call of a pool, and its timeout. One sender's calls reach a singleton in order.
     duration pool_timeout = {};
     bool is_idempotent = false;  ///< of such a call
+    std::stop_token stop = {};   ///< cancels such a call
   };
   /// Receives rows in order, each once, or finally a part whose code is not ok.
   using follower = std::function<void(const feed_part&)>;

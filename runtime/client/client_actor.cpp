@@ -306,7 +306,7 @@ private:
       for (auto& r : list) {
         const auto id = keep_callback(r);
         if (r.pool_timeout > duration{})
-          pools_.submit(id, std::move(r.body), r.is_idempotent, at + r.pool_timeout);
+          pools_.submit(id, std::move(r.body), r.is_idempotent, at + r.pool_timeout, std::move(r.stop));
         else if (!r.shards.keyspace.empty())
           keyspaces_.submit(id, r, at);
         else if (r.is_query)

@@ -12,6 +12,7 @@ namespace quorate {
 namespace {
 
 constexpr duration pause_after_return = std::chrono::milliseconds{100};
+constexpr duration stop_check_interval = std::chrono::milliseconds{5};
 constexpr std::size_t pool_message_bytes_max = std::size_t{1} << 20;  // of several calls
 
 }  // namespace
@@ -41,11 +42,14 @@ void client_pools::lost(std::size_t node) {
   }
 }
 
-void client_pools::submit(token id, payload body, bool is_idempotent, time_point deadline) {
+void client_pools::submit(token id, payload body, bool is_idempotent, time_point deadline,
+                          std::stop_token stop) {
+  if (stop.stop_possible() && check_stops_at_ == time_point::max())
+    check_stops_at_ = time_point::min();
   const auto envelope = body.empty() ? std::nullopt : parse_envelope(body.view().substr(1));
   std::string pool{envelope ? envelope->actor : ""};
   waiting_.emplace_hint(waiting_.end(), ++sequence_,
-                        call{id, std::move(pool), std::move(body), deadline, is_idempotent});
+                        call{id, std::move(pool), std::move(body), deadline, is_idempotent, std::move(stop)});
   expire_at_ = std::min(expire_at_, deadline);
 }
 
@@ -127,6 +131,27 @@ void client_pools::expire(time_point now) {
            payload{"the deadline has passed; the call may or may not have been executed"}});
 }
 
+void client_pools::cancel_stopped(time_point now) {
+  auto can_stop = false;
+  std::erase_if(waiting_, [&](const auto& entry) {
+    const auto is_stopped = entry.second.stop.stop_requested();
+    can_stop = can_stop || entry.second.stop.stop_possible();
+    if (is_stopped)
+      fail(entry.second, cancelled_call());
+    return is_stopped;
+  });
+  std::map<std::size_t, pool_cancellation> by_node;
+  for (auto& [id, open] : open_) {
+    can_stop = can_stop || open.what.stop.stop_possible();
+    if (open.what.stop.stop_requested() && !std::exchange(open.is_cancelled, true))
+      by_node[open.node].ids.push_back(id);
+  }
+  for (const auto& [node, cancelled] : by_node)
+    effects_.requests.emplace_back(
+        node, pool_requests{setup_.client, round_, setup_.stays, false, {{.body = cancelled.encode()}}});
+  check_stops_at_ = can_stop ? now + stop_check_interval : time_point::max();
+}
+
 bool client_pools::choose_node(time_point now) {
   for (std::size_t i = 0; i < nodes_.size(); ++i) {
     const auto node = (current_ + i) % nodes_.size();
@@ -155,7 +180,7 @@ void client_pools::send_waiting(time_point now) {
   auto bytes = pool_message_bytes_max;
   for (auto entry = waiting_.begin(); entry != waiting_.end();) {
     auto& [sequence, one] = *entry;
-    if (held.contains(one.pool)) {
+    if (held.contains(one.pool) || one.stop.stop_requested()) {
       ++entry;
       continue;
     }
@@ -176,6 +201,8 @@ void client_pools::send_waiting(time_point now) {
 client_pools::effects client_pools::take(time_point now) {
   if (now >= expire_at_)
     expire(now);
+  if (now >= check_stops_at_)
+    cancel_stopped(now);
   if (!waiting_.empty() && choose_node(now))
     send_waiting(now);
   for (std::size_t node = 0; has_leaving_node_ && node < nodes_.size(); ++node)

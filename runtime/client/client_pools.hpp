@@ -8,6 +8,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <stop_token>
 #include <string>
 #include <vector>
 
@@ -41,7 +42,8 @@ public:
   void connected(std::size_t node, bool has_pools);
   void lost(std::size_t node);
 
-  void submit(token id, payload body, bool is_idempotent, time_point deadline);
+  /// `take` notices a request of `stop`, and cancels the call.
+  void submit(token id, payload body, bool is_idempotent, time_point deadline, std::stop_token stop = {});
   void on(std::size_t node, const pool_results& msg, time_point now);
   /// Ends the calls that no node has.
   void refuse_waiting(const failure& why);
@@ -58,6 +60,7 @@ private:
     payload body;
     time_point deadline{};
     bool is_idempotent = false;
+    std::stop_token stop = {};
     bool may_have_run = false;
     failure returned = {};  ///< by the last node
   };
@@ -66,6 +69,7 @@ private:
     std::size_t node = 0;
     std::uint64_t round = 0;
     call what;
+    bool is_cancelled = false;  ///< the node has been told
   };
   struct peer {
     bool is_connected = false;
@@ -80,6 +84,7 @@ private:
   void fail(const call& failed, const failure& why);
   [[nodiscard]] open_call take_open(open_table::iterator entry);
   void expire(time_point now);
+  void cancel_stopped(time_point now);
   /// Moves on if the current node cannot be used. Returns whether there is one that can.
   [[nodiscard]] bool choose_node(time_point now);
   void send_waiting(time_point now);
@@ -91,8 +96,9 @@ private:
   std::uint64_t sequence_ = 0;             ///< numbers both submissions and transmissions
   std::map<std::uint64_t, call> waiting_;  ///< by submission
   open_table open_;                        ///< by transmission, so that those of earlier rounds come first
-  std::set<std::string, std::less<>> unordered_;  ///< pools that are no singletons
-  time_point expire_at_ = time_point::max();      ///< no later than any call's deadline
+  std::set<std::string, std::less<>> unordered_;   ///< pools that are no singletons
+  time_point expire_at_ = time_point::max();       ///< no later than any call's deadline
+  time_point check_stops_at_ = time_point::max();  ///< while a call can be cancelled
   bool has_leaving_node_ = false;
   effects effects_;
 };

@@ -10,8 +10,9 @@ import {ask} from "./node.js";
  * @typedef {{name: string, reachable: boolean, draining: boolean, instances: number, running: number,
  *            concurrency: number, load: number, completed: number, restarts: number, failures_in_a_row: number,
  *            last_failure: string, failed_calls_in_a_row: number, hanging: boolean, stuck: boolean,
- *            token?: number}} Host
- * @typedef {{name: string, singleton: boolean, balancer: string, waiting: number, nodes: Host[]}} Pool
+ *            token?: number, keys?: number}} Host
+ * @typedef {{name: string, singleton: boolean, balancer: string, waiting: number, nodes: Host[],
+ *            partitions?: number}} Pool
  */
 
 const pollMs = 1000;
@@ -24,6 +25,8 @@ function stateOf(pool, host) {
   if (host.draining) return "draining";
   if (host.stuck) return "stuck";
   if (pool.singleton && host.token === undefined) return "standby";
+  if (pool.partitions && host.instances === 0) return "standby";
+  if (pool.partitions && host.running < host.instances) return "draining";
   if (host.hanging) return "hanging";
   if (host.failed_calls_in_a_row >= failedCallsMin) return "failing";
   if (host.running >= host.instances) return "running";
@@ -33,15 +36,21 @@ function stateOf(pool, host) {
 /** @type {(pool: Pool, host: Host) => unknown} */
 function hostRow(pool, host) {
   const state = stateOf(pool, host);
-  const figures = [host.load, host.running * host.concurrency, host.completed, host.restarts];
+  const figures = [host.load, (host.keys ?? host.running) * host.concurrency, host.completed, host.restarts];
+  const instances = pool.partitions
+    ? `${number(host.keys ?? 0)} in ${number(host.running)} of ${number(pool.partitions)} partitions`
+    : `${number(host.running)} of ${number(host.instances)}`;
   return html`<tr key=${host.name} data-host=${`${pool.name}/${host.name}`}>
     <th scope="row" class="left">${host.name}</th>
     <td class=${["unreachable", "failing", "hanging", "stuck"].includes(state) ? "left warn" : "left"}>${state}</td>
-    <td>${host.reachable ? `${number(host.running)} of ${number(host.instances)}` : "–"}</td>
+    <td>${host.reachable ? instances : "–"}</td>
     ${figures.map(figure => html`<td>${host.reachable ? number(figure) : "–"}</td>`)}
     <td class="left">${host.last_failure || "–"}</td>
   </tr>`;
 }
+
+/** @type {(pool: Pool) => string} */
+const kindOf = pool => (pool.partitions ? "virtual actors" : pool.singleton ? "singleton" : pool.balancer);
 
 /** @param {{pools: Pool[]}} props */
 export const PoolTables = ({pools}) =>
@@ -49,7 +58,7 @@ export const PoolTables = ({pools}) =>
     pool => html`<section key=${pool.name}>
       <h2>
         ${pool.name}
-        <small> ${pool.singleton ? "singleton" : pool.balancer}, ${number(pool.waiting)} waiting at this node</small>
+        <small> ${kindOf(pool)}, ${number(pool.waiting)} waiting at this node</small>
       </h2>
       <${Table} look="actors" head=${head} none="No node is selected for it.">
         ${pool.nodes.map(host => hostRow(pool, host))}

@@ -95,6 +95,13 @@ public:
     return out;
   }
 
+  /// Calls `visit` with the asker of each request in flight, in any order.
+  template <class Visit>
+  void for_each(Visit visit) {
+    for (auto& [id, one] : waiting_)
+      visit(one.from);
+  }
+
   /// Room for the answer to a read until its client has it; nothing, where there is none. Only reads have
   /// large answers, and only they can be refused now without a lie.
   [[nodiscard]] std::optional<answer_lease> lease(std::size_t bytes) {

@@ -3,6 +3,7 @@
 
 #include "actors/limits.hpp"
 #include "runtime/messages/error_detail.hpp"
+#include "runtime/messages/pool_messages.hpp"
 
 #include <algorithm>
 
@@ -13,6 +14,8 @@ namespace {
 constexpr duration review_interval = std::chrono::milliseconds{5};
 constexpr duration sweep_interval = std::chrono::milliseconds{100};
 constexpr std::size_t repeats_per_review = 64;
+
+constexpr duration pool_caller_check_interval = std::chrono::milliseconds{20};
 
 bool is_command(const client_request& request) {
   return request.kind == request_kind::write;
@@ -58,6 +61,7 @@ struct request_channel::entry {
   /// Of a parked request: what its response needs, and its reply if the deadline passes.
   std::size_t missing_room = 0;
   payload refusal = {};
+  bool is_abandoned = false;  ///< of a pool's call: the node knows that its client has hung up
 
   [[nodiscard]] bool is_rebuilding() const { return !result_query.empty(); }
   [[nodiscard]] bool reads() const { return !is_command(request) || is_rebuilding(); }
@@ -196,6 +200,8 @@ void request_channel::send(entry_ptr next) {
     sent.append_attempt(alone);
     return send_directly(alone.front());
   }
+  if (sent.request.for_pool)
+    watch_pool_callers();
   unsent_.push_back(&sent);
   if (thread_.request_flush)
     thread_.request_flush();
@@ -381,15 +387,18 @@ void request_channel::repeat(std::uint64_t number) {
 }
 
 void request_channel::schedule_review() {
-  if (parked_.empty()) {
+  if (parked_.empty())
     starved_.clear();
-  } else if (!std::exchange(review_scheduled_, true)) {
-    thread_.after(review_interval, [this] {
-      review_scheduled_ = false;
-      review_parked();
-      schedule_review();
-    });
-  }
+  if ((parked_.empty() && check_pool_callers_at_ == time_point::max()) ||
+      std::exchange(review_scheduled_, true))
+    return;
+  thread_.after(parked_.empty() ? pool_caller_check_interval : duration{review_interval}, [this] {
+    review_scheduled_ = false;
+    review_parked();
+    if (thread_.now() >= check_pool_callers_at_)
+      cancel_abandoned_calls();
+    schedule_review();
+  });
 }
 
 void request_channel::review_parked() {
@@ -419,6 +428,40 @@ void request_channel::review_parked() {
     ++repeated;
     repeat(read->first);
   }
+}
+
+// --- callers of pools ----------------------------------------------------------------------------
+
+void request_channel::watch_pool_callers() {
+  if (check_pool_callers_at_ != time_point::max())
+    return;
+  check_pool_callers_at_ = thread_.now() + pool_caller_check_interval;
+  schedule_review();
+}
+
+void request_channel::cancel_abandoned_calls() {
+  check_pool_callers_at_ = time_point::max();
+  std::map<std::pair<std::string, bool>, pool_cancellation> by_user;
+  in_flight_.for_each([&](const entry_ptr& call) {
+    if (!call->request.for_pool || !is_command(call->request) || call->is_abandoned)
+      return;
+    // A cancellation must not overtake its call.
+    if (call->attempt_timeout || !call->origin->has_hung_up())
+      return watch_pool_callers();
+    call->is_abandoned = true;
+    by_user[{call->request.who.name, call->request.cancels_on_close}].ids.push_back(call->request.id.value);
+  });
+  std::vector<client_request> batch;
+  for (auto& [sender, cancelled] : by_user) {
+    cancelled.is_explicit = sender.second;
+    auto& request = batch.emplace_back();
+    request.kind = request_kind::write;
+    request.body = cancelled.encode();
+    request.who.name = sender.first;
+    request.for_pool = true;
+  }
+  if (!batch.empty())
+    backend_.submit(std::move(batch));
 }
 
 // --- services for the port -----------------------------------------------------------------------

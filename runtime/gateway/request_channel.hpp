@@ -131,6 +131,9 @@ private:
   void repeat(std::uint64_t number);
   void review_parked();
   void schedule_review();
+  void watch_pool_callers();
+  /// Tells the node of the calls whose clients have hung up.
+  void cancel_abandoned_calls();
   [[nodiscard]] bool may_wait(const entry& refused) const;
   [[nodiscard]] static bool lacks_room(const entry& refused, const client_reply& reply);
   void end_metering(entry& ended, errc code);
@@ -155,6 +158,7 @@ private:
   std::uint64_t last_parked_ = 0;
   bool review_scheduled_ = false;
   time_point swept_at_{};
+  time_point check_pool_callers_at_ = time_point::max();
 
   const std::shared_ptr<write_meter> writes_ = std::make_shared<write_meter>();
   stream_table streams_;

@@ -41,6 +41,8 @@ public:
   virtual void respond(request_result& result) = 0;
   /// Whether the client no longer waits. A request that has not reached the node is then dropped.
   [[nodiscard]] virtual bool is_gone() const { return false; }
+  /// Also true if the client has closed only its own direction, which looks the same until a response is sent.
+  [[nodiscard]] virtual bool has_hung_up() const { return is_gone(); }
   [[nodiscard]] virtual request_source source() const { return {}; }
 
   /// Passes the client's credentials to request_guard::authenticate. Needed if the channel checks access.

@@ -24,6 +24,7 @@ struct channel_call {
   std::uint64_t round = 0;
   std::uint32_t timeout_ms = 0;
   std::string user;
+  /// A router cancels a call by sending it again, with only the verb `cancel` as its body. If that arrives first, it is refused.
   payload body;
 };
 
@@ -68,7 +69,7 @@ struct channel_results {
 QUORATE_LOCAL_MESSAGE(channel_results, pool_router)
 
 /// pool_service -> supervisor. A *term* lasts from a `start` of a pool on a node until its instances have ended. A
-/// singleton's term is named by its lease. Times are those of pool_setup::lease_clock.
+/// singleton's term is named by its lease, and virtual actors have such a term for each partition. Times are those of pool_setup::lease_clock.
 struct instance_orders {
   enum class action : std::uint8_t { start, extend, stop };
   struct change {
@@ -85,10 +86,15 @@ struct instance_orders {
     std::string user;
     payload body;
   };
+  struct cancellation {
+    std::uint64_t id = 0;
+    std::size_t pool = 0;
+  };
   std::vector<change> changes;  ///< they come first
   std::vector<call> calls;
+  std::vector<cancellation> cancellations = {};  ///< they come last
 
-  [[nodiscard]] bool empty() const { return changes.empty() && calls.empty(); }
+  [[nodiscard]] bool empty() const { return changes.empty() && calls.empty() && cancellations.empty(); }
 };
 
 /// As pool_wire::Pool::Stall.

@@ -35,6 +35,10 @@ struct hosted_pool_figures {
       false;  ///< no instance has run yet: of a pool since the node's start, of a singleton under this lease
   bool has_failed_to_start = false;
   bool is_start_overdue = false;  ///< it has been starting for `handler_timeout`
+  // Of virtual actors, whose `instances` and `running` count partitions:
+  bool is_virtual = false;
+  std::uint64_t keys = 0;        ///< with a running instance
+  std::uint64_t partitions = 0;  ///< a bit for each that takes calls
 };
 
 /// By the pools' names.

@@ -14,11 +14,39 @@
 
 namespace quorate {
 
+/// The first byte of a request's body. Earlier releases know only `call`, and refuse the others as malformed.
+enum class pool_verb : std::uint8_t {
+  call = 2,          ///< the number of the actors' service
+  broadcast = 0xfd,  ///< a call without a key, for each node; its response is a pool_wire::Broadcast
+  cancel = 0xfe,     ///< a pool_cancellation, which gets no response
+};
+
+[[nodiscard]] inline bool has_verb(const payload& body, pool_verb verb) {
+  return body.view().starts_with(static_cast<char>(verb));
+}
+/// \pre the body is not empty
+[[nodiscard]] payload with_verb(const payload& body, pool_verb verb);
+
+/// It takes the way of the calls, so that it does not overtake them.
+struct pool_cancellation {
+  bool is_explicit = true;              ///< otherwise the caller is gone, and each pool's option decides
+  std::vector<std::uint64_t> ids = {};  ///< of its calls, ascending; empty: all
+
+  [[nodiscard]] payload encode() const;
+  /// \pre the body has the verb `cancel`
+  [[nodiscard]] static pool_cancellation parse(const payload& body);
+};
+
+/// The error of a call that was cancelled before it had started.
+[[nodiscard]] inline failure cancelled_call() {
+  return {errc::cancelled, "the call was cancelled, and was not executed"};
+}
+
 struct pool_request {
   std::uint64_t id = 0;  ///< the client's own, or a gateway's token
   std::uint32_t timeout_ms = 0;
   bool is_idempotent = false;
-  payload body;  ///< as for a replicated actor
+  payload body;  ///< as for a replicated actor, or with another pool_verb
 };
 
 struct pool_requests {

@@ -231,13 +231,16 @@ constexpr std::array names{
                 "How long a batch has been waiting for the members to agree on its result."},
 
     metric_name{"pool_instances", gauge, "pool",
-                "Instances of a pool that the node should run; 0 without a singleton's lease."},
+                "Instances of a pool that the node should run; 0 without a singleton's lease. Of virtual "
+                "actors, its partitions."},
     metric_name{"pool_instances_running", gauge, "pool", "Those that have started and not ended."},
     metric_name{"pool_capacity", gauge, "pool", "Calls that these instances can have open."},
     metric_name{"pool_load", gauge, "pool", "Calls that are queued or running at the node's instances."},
     metric_name{"pool_completed_total", counter, "pool", "Calls that the node's instances have completed."},
     metric_name{"pool_restarts_total", counter, "pool", "Instances that have failed on the node."},
-    metric_name{"pool_leases_total", counter, "pool", "Leases of a singleton that the node has acquired."},
+    metric_name{"pool_leases_total", counter, "pool",
+                "Leases of a singleton or of partitions that the node has acquired."},
+    metric_name{"pool_keys", gauge, "pool", "Keys of virtual actors that have an instance on the node."},
     metric_name{"pool_calls_total", counter, "pool,outcome",
                 "Calls that entered the cluster at the node and have ended, by outcome."},
     metric_name{"pool_call_seconds_total", counter, "pool",

@@ -322,9 +322,10 @@ void put_pools(page_writer& out, const pool_figures& pools) {
                                       {"pool_load", &hosted::load},
                                       {"pool_completed_total", &hosted::completed},
                                       {"pool_restarts_total", &hosted::restarts},
-                                      {"pool_leases_total", &hosted::leases}})
+                                      {"pool_leases_total", &hosted::leases},
+                                      {"pool_keys", &hosted::keys}})
     for (const auto& [name, pool] : pools.hosted)
-      if (pool.is_singleton || field != &hosted::leases)
+      if (pool.is_virtual || (field != &hosted::keys && (pool.is_singleton || field != &hosted::leases)))
         out.put(metric, static_cast<double>(pool.*field), {name});
   for (const auto& [name, pool] : pools.routed)
     for (const auto& [code, count] : pool.results)

@@ -12,6 +12,9 @@ namespace {
 routing_policy::verdict check_pool_call(const pool_request& call, const principal& who,
                                         const keyspace_admission& admission, const shard_view* view,
                                         time_point now) {
+  // The pool router applies it only to the same user's calls.
+  if (has_verb(call.body, pool_verb::cancel))
+    return {};
   if (view == nullptr)
     return {errc::not_founded, "this node has no cluster yet", true};
   if (view->record->level() < pools_level)
@@ -19,9 +22,12 @@ routing_policy::verdict check_pool_call(const pool_request& call, const principa
   const auto body = call.body.view();
   if (body.size() > limits::command_bytes_max)
     return {errc::too_large, "a call is limited to " + std::to_string(limits::command_bytes_max) + " bytes"};
+  static_assert(static_cast<service_id>(pool_verb::call) == actor_service);
+  const auto is_broadcast = has_verb(call.body, pool_verb::broadcast);
   const auto envelope =
-      body.starts_with(static_cast<char>(actor_service)) ? parse_envelope(body.substr(1)) : std::nullopt;
-  if (!envelope)
+      is_broadcast || has_verb(call.body, pool_verb::call) ? parse_envelope(body.substr(1)) : std::nullopt;
+  // Without a key, a broadcast needs the grants for all.
+  if (!envelope || (is_broadcast && envelope->key))
     return {errc::invalid_command, "the call is malformed, or a name or its key is too long"};
   if (!view->rules->judged())
     return admission.check_owner();

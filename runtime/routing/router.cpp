@@ -191,8 +191,10 @@ void router::answer(const routes_request& request, bool current, out& o) const {
 // --- pools ---------------------------------------------------------------------------------------
 
 void router::on(node_id, const pool_submission& msg, out& o) {
+  const auto is_ordered = msg.calls.client != 0 || (!msg.calls.list.empty() &&
+                                                    has_verb(msg.calls.list.front().body, pool_verb::cancel));
   const auto has_earlier = [&](const barrier_waiters& waiters) {
-    return msg.calls.client != 0 && std::ranges::any_of(waiters.pool_calls, [&](const auto& held) {
+    return is_ordered && std::ranges::any_of(waiters.pool_calls, [&](const auto& held) {
              return held.calls.client == msg.calls.client;
            });
   };

@@ -32,14 +32,19 @@ void override_options(pool_options& options, const pool_spec& given) {
   take_time(options.drain, given.drain);
   take_time(options.handler_timeout, given.handler_timeout);
   take_time(options.lease, given.lease);
+  take_time(options.idle, given.idle);
+  options.keys_max = given.keys_max.value_or(options.keys_max);
+  options.cancel_abandoned = given.cancel_abandoned.value_or(options.cancel_abandoned);
 }
 
 status complete_pool(known_pool& pool, const pool_spec* given, const std::string& self) {
   auto& options = pool.options;
   if (given != nullptr)
     override_options(options, *given);
-  if (auto wrong = check_pool_options(pool.name, options, pool.is_singleton == true))
+  if (auto wrong = check_pool_options(pool.name, options, pool.is_singleton == true, pool.is_virtual))
     return wrong;
+  if (options.detached)
+    options.keys_max = std::min(options.keys_max, limits::detached_instances_max);
   if (options.concurrency == 0)
     options.concurrency = pool.is_singleton == true ? singleton_concurrency : 1;
   const auto selects_self = [&](const std::string& pattern) {
@@ -69,7 +74,7 @@ std::variant<pool_setup, failure> pools_of_spec(const cluster_spec& spec, const 
                                                 std::span<const pool_interface> program) {
   pool_setup setup{.link_bytes = spec.limits.link_bytes, .find_policy = policy_or_default};
   for (const auto& pool : program)
-    setup.pools.push_back({pool.name(), pool.is_singleton, false, pool.options});
+    setup.pools.push_back({pool.name(), pool.is_singleton, false, pool.options, {}, pool.is_virtual});
   for (const auto& given : spec.pools)
     if (std::ranges::count(setup.pools, given.name, &known_pool::name) == 0)
       setup.pools.push_back({given.name});

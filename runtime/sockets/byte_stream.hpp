@@ -49,6 +49,8 @@ public:
   [[nodiscard]] virtual bool holds() { return true; }
   /// Who the other side has proven to be; empty: nobody has asked it to.
   [[nodiscard]] virtual std::string_view principal() const { return {}; }
+  /// From now on, the end of the TCP stream counts as `closed`, even if the protocol above it has not announced that.
+  virtual void allow_abrupt_end() {}
 };
 
 /// The bytes as they are, over TCP.

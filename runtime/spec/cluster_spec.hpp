@@ -71,6 +71,9 @@ struct pool_spec {
   std::optional<duration> handler_timeout = {};
   std::optional<duration> lease = {};
   std::map<std::string, std::string> balancer_options = {};
+  std::optional<duration> idle = {};
+  std::optional<std::uint32_t> keys_max = {};
+  std::optional<bool> cancel_abandoned = {};
   friend bool operator==(const pool_spec&, const pool_spec&) = default;
 };
 

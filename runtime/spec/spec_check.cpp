@@ -63,6 +63,9 @@ caf::config_value pool_values(const pool_spec& pool) {
   set_optional("drain", pool.drain);
   set_optional("handler-timeout", pool.handler_timeout);
   set_optional("lease", pool.lease);
+  set_optional("idle", pool.idle);
+  set_optional("keys-max", pool.keys_max);
+  set_optional("cancel-abandoned", pool.cancel_abandoned);
   for (const auto& [name, value] : pool.balancer_options)
     set_value(out["balancer-options"].as_dictionary(), name, value);
   return caf::config_value{std::move(out)};

@@ -41,6 +41,8 @@ status spec_reader::read_pool(const std::string& path) {
                                     std::to_string(twin - spec_.pools.begin()) + "]");
   if (const auto* value = value_at(path + ".detached"))
     pool.detached = caf::get<bool>(*value);
+  if (const auto* value = value_at(path + ".cancel-abandoned"))
+    pool.cancel_abandoned = caf::get<bool>(*value);
   // An empty name would give the instances all data, which an unset variable must not do.
   if (const auto* value = value_at(path + ".user");
       value != nullptr && !is_user_name(pool.user.emplace(caf::get<std::string>(*value))))
@@ -60,7 +62,8 @@ status spec_reader::read_pool_limits(const std::string& path, pool_spec& pool) c
       pool.detached.value_or(false) ? limits::detached_instances_max : limits::node_instances_max;
   for (const auto& [key, most, out] :
        {std::tuple{".instances", instances_max, &pool.instances},
-        std::tuple{".concurrency", limits::pool_concurrency_max, &pool.concurrency}}) {
+        std::tuple{".concurrency", limits::pool_concurrency_max, &pool.concurrency},
+        std::tuple{".keys-max", limits::virtual_keys_max, &pool.keys_max}}) {
     std::uint64_t number = 0;
     if (auto problem = read_number(path + key, 1, most, number))
       return problem;
@@ -71,7 +74,8 @@ status spec_reader::read_pool_limits(const std::string& path, pool_spec& pool) c
   for (const auto& [key, least, out] :
        {std::tuple{".drain", milliseconds{0}, &pool.drain},
         std::tuple{".handler-timeout", milliseconds{1}, &pool.handler_timeout},
-        std::tuple{".lease", limits::singleton_lease_min, &pool.lease}})
+        std::tuple{".lease", limits::singleton_lease_min, &pool.lease},
+        std::tuple{".idle", milliseconds{1}, &pool.idle}})
     if (value_at(path + key) != nullptr)
       if (auto problem = read_duration(path + key, least, limits::pool_time_max, out->emplace()))
         return problem;

@@ -335,6 +335,10 @@ transfer tls_stream::result_of(int returned) {
   }
 }
 
+void tls_stream::allow_abrupt_end() {
+  SSL_set_options(ssl_, SSL_OP_IGNORE_UNEXPECTED_EOF);
+}
+
 transfer tls_stream::read(char* to, std::size_t size) {
   if (state_ == state::shaking)
     shake_hands();

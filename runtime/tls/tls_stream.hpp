@@ -28,6 +28,7 @@ public:
   [[nodiscard]] transfer write(std::span<const iovec> pieces) override;
   [[nodiscard]] bool finish() override;
   void abort() override;
+  void allow_abrupt_end() override;
   [[nodiscard]] bool ready() const override { return state_ == state::ready; }
   [[nodiscard]] bool holds() override {
     if (state_ == state::ready)

@@ -39,6 +39,7 @@ import os
 import re
 import select
 import signal
+import socket
 import ssl
 import sys
 import threading
@@ -1277,8 +1278,43 @@ def _read_events(cluster: Cluster, path: str, deadline: float = math.inf,
             yield int(item.get("id") or 0), _event_from(data) if data else None
 
 
+@contextlib.contextmanager
+def _hanging_up_at(cancel: threading.Event | None, cluster: Cluster, sock: socket.socket) -> Iterator[None]:
+    """Closes only the sending direction, so that the node can still report what became of the call."""
+    if cancel is None:
+        yield
+        return
+    done = threading.Event()
+
+    def watch() -> None:
+        while not done.wait(0.01):
+            if cancel.is_set():
+                with contextlib.suppress(OSError):
+                    socket.socket.shutdown(sock, socket.SHUT_WR)  # An SSLSocket's own would end its TLS.
+                return
+
+    watcher = threading.Thread(target=watch, daemon=True)
+    watcher.start()
+    try:
+        yield
+    finally:
+        done.set()
+        watcher.join()
+        if cancel.is_set():
+            cluster.close()
+
+
+def _broadcast_failure(error: Mapping[str, Any]) -> Exception:
+    if error["error"] in _NOT_EXECUTED:
+        return Unreachable(error["message"])
+    statuses = {"precondition_failed": 412, "cancelled": 409, "invalid_command": 400}
+    if error["error"] in statuses:
+        return Refused(statuses[error["error"]], error)
+    return UnknownOutcome(error["message"])
+
+
 class Pool:
-    """A pool or a singleton. It uses its cluster's connection and thread."""
+    """A pool, a singleton or virtual actors. It uses its cluster's connection and thread."""
 
     def __init__(self, cluster: Cluster, name: str, timeout: float = 30.0) -> None:
         if not 0.001 <= timeout <= 86_400:
@@ -1286,21 +1322,36 @@ class Pool:
         self.name, self.timeout = name, timeout
         self._cluster, self._used_at = cluster, -math.inf
 
-    def call(self, message: str, body: Any = None) -> Any:
+    def call(self, message: str, body: Any = None, cancel: threading.Event | None = None) -> Any:
         """Returns the response of an instance. A handler's rejection raises Refused.
 
         The call runs at most once, and raises UnknownOutcome in doubt. An idempotent one is repeated if its
-        node is lost.
+        node is lost. If another thread sets `cancel`, a call that has not started raises Refused with the
+        error "cancelled", and a running handler can see the request.
         """
+        return self._call(message, body, "", cancel)
+
+    def broadcast(self, message: str, body: Any = None,
+                  cancel: threading.Event | None = None) -> dict[str, Any]:
+        """Calls one instance on each of the pool's nodes, like `call`.
+
+        Returns each node's response by its name, or in its place the exception that `call` would raise.
+        """
+        nodes = self._call(message, body, "&broadcast=true", cancel)["nodes"]
+        return {one["node"]: _broadcast_failure(one["failure"]) if "failure" in one else one["response"]
+                for one in nodes}
+
+    def _call(self, message: str, body: Any, options: str, cancel: threading.Event | None) -> Any:
         path = f"/pools/{_quote(self.name)}/{_quote(message)}"
+        options += "&cancel_on_close=true" if cancel else ""
         payload = json.dumps({} if body is None else body).encode()
         try:
-            return self._run_once(path, payload)
+            return self._run_once(path, options, payload, cancel)
         except _NodeLost as doubt:
             if not self._is_idempotent(message):
                 raise UnknownOutcome(*doubt.args) from None
             try:
-                return self._run_once(path, payload)
+                return self._run_once(path, options, payload, cancel)
             except (Refused, Unreachable) as failure:
                 raise UnknownOutcome(f"{doubt}; its repetition failed: {failure}") from None
 
@@ -1314,7 +1365,7 @@ class Pool:
                  [one for one in messages if _short_name(one["name"]) == message])
         return len(named) == 1 and named[0].get("idempotent") is True
 
-    def _run_once(self, path: str, payload: bytes) -> Any:
+    def _run_once(self, path: str, options: str, payload: bytes, cancel: threading.Event | None) -> Any:
         """Tries one node after another, for as long as the call was certainly not executed."""
         cluster, began = self._cluster, time.monotonic()
         if began - self._used_at > _POOL_IDLE_SECONDS:
@@ -1322,14 +1373,17 @@ class Pool:
         reasons: dict[str, str] = {}
         rejected_by: set[str] = set()
         while True:
+            if cancel and cancel.is_set():
+                raise Refused(409, {"error": "cancelled", "message": "the call was cancelled, and never ran"})
             node, in_doubt, is_reported = cluster.nodes[cluster.at], False, False
             try:
                 connection = cluster._connect()
                 left = max(self.timeout - (time.monotonic() - began), 0.001)
                 connection.sock.settimeout(left + 1)  # The node reports its own timeout first.
-                in_doubt, target = True, f"{path}?timeout_ms={round(left * 1000)}"
-                response = cluster._send(connection, "POST", target, payload, _BUILT_IN)
-                status, content = response.status, response.read()
+                in_doubt, target = True, f"{path}?timeout_ms={round(left * 1000)}{options}"
+                with _hanging_up_at(cancel, cluster, connection.sock):
+                    response = cluster._send(connection, "POST", target, payload, _BUILT_IN)
+                    status, content = response.status, response.read()
             except (OSError, http.client.HTTPException) as failure:
                 rejection = _tls_rejection(failure)
                 reasons[node] = rejection or f"{type(failure).__name__}: {failure}"

@@ -54,3 +54,13 @@ TEST_CASE("a stale coordinator cannot overwrite its successor's result") {
   CHECK(late.error() == quorate::request_error::rejected);
   CHECK(stored_count(cluster, "be") == 2);
 }
+
+TEST_CASE("a broadcast reaches every node") {
+  quorate::test_cluster cluster{{.seed = 7}, program()};
+  cluster.run_for(2s);
+  const auto all = cluster.call(cluster.broadcast<counter>("counter"), Count{"ay"});
+  REQUIRE(all);
+  for (const auto& one : all->nodes)
+    CHECK(one.get<Counts>());  // the response of one.node, or its error
+  CHECK(all->nodes.size() == 3);
+}

@@ -19,7 +19,7 @@ sys.path.append(str(ROOT / "tests/scenarios"))
 
 from cluster import BUILD, TIMEOUT_SECONDS, Cluster, Node, wait_until  # noqa: E402
 
-POOLS = ("lone", "wide", "sleepers", "reference", "only", "narrow", "blocking")
+POOLS = ("lone", "wide", "sleepers", "reference", "only", "narrow", "blocking", "keyed")
 INSTANCES = 4  # of the sleeping pools, on each node
 LEASE_SECONDS = 5
 ENDLESS = 10 ** 12
@@ -51,8 +51,8 @@ class Process:
         return self.read()
 
     def start_load(self, pool: str, calls: int = ENDLESS, in_flight: int = 1, rate: int = 0,
-                   size: int = 100, sleep_ms: int = 0, timeout_s: int = 30) -> None:
-        self.ask("start", pool, calls, in_flight, rate, size, sleep_ms, timeout_s)
+                   size: int = 100, sleep_ms: int = 0, timeout_s: int = 30, keys: int = 0) -> None:
+        self.ask("start", pool, calls, in_flight, rate, size, sleep_ms, timeout_s, keys)
 
     def finish_load(self, how: str = "wait") -> Any:
         """Returns the result of a load in which no call may fail."""
@@ -109,10 +109,10 @@ def ready(process: Process) -> Process:
     return process
 
 
-def cpu_us_per_call(pair: list[Process], pool: str, in_flight: int, seconds: float) -> float:
+def cpu_us_per_call(pair: list[Process], pool: str, in_flight: int, seconds: float, keys: int = 0) -> float:
     """The first process calls the second."""
     before = sum(process.ask("cpu") for process in pair)
-    pair[0].start_load(pool, in_flight=in_flight)
+    pair[0].start_load(pool, in_flight=in_flight, keys=keys)
     time.sleep(seconds)
     calls = pair[0].finish_load("stop")["succeeded"]
     return float(1e6 * (sum(process.ask("cpu") for process in pair) - before) / calls)
@@ -276,7 +276,8 @@ def goodput(smoke: bool, report: Report) -> Rows:
     rows, sleep_ms = [], 40
     with PoolCluster(3, sleepers=["n2", "n3"], blocking=["n2"]) as cluster:
         caller = cluster.launch_voters()[0]
-        for kind, pool, instances in ("pool", "sleepers", 2 * INSTANCES), ("detached singleton", "blocking", 1):
+        for kind, pool, instances in (("pool", "sleepers", 2 * INSTANCES),
+                                      ("detached singleton", "blocking", 1)):
             caller.warm_up(pool)
             results = [run_at_rate(caller, pool, factor * instances * 1000 // sleep_ms, sleep_ms,
                                    1 if smoke else 10) for factor in (10, 1)]
@@ -286,7 +287,47 @@ def goodput(smoke: bool, report: Report) -> Rows:
     return rows
 
 
-PARTS = {part.__name__: part for part in (cpu, scale, burst, rolling, pause, overload, bad, goodput)}
+def keys(smoke: bool, report: Report) -> Rows:
+    rows, count = [], 2000 if smoke else 100_000
+    with PoolCluster(2, lone=["n2"], wide=["n2"], keyed=["n2"]) as cluster:
+        nodes = cluster.launch_voters()
+        for pool in "lone", "wide", "keyed":
+            nodes[0].warm_up(pool, 256)
+        before = nodes[1].resident_bytes()
+        nodes[0].start_load("keyed", calls=count, in_flight=256, keys=count)
+        nodes[0].finish_load()
+        kib = (nodes[1].resident_bytes() - before) / count / 1024
+        for baseline, in_flight in ("lone", 1), ("wide", 256):
+            rounds = [[cpu_us_per_call(nodes, pool, in_flight, 0.2 if smoke else 1, count)
+                       for pool in ("keyed", baseline)] for _ in range(1 if smoke else 7)]
+            ours, theirs = map(statistics.median, zip(*rounds))
+            ratio = statistics.median(one / other for one, other in rounds)
+            rows.append([f"CPU per call of an active key / of a pool; {in_flight} in flight",
+                         f"{ours:.1f} µs", f"{theirs:.1f} µs", report.goal(ratio, at_most=1.25)])
+    return [*rows, ["KiB of an idle instance without state", report.goal(kib, at_most=4), "", ""]]
+
+
+def moves(smoke: bool, report: Report) -> Rows:
+    count = 200 if smoke else 3000
+    with PoolCluster(3, keyed=["*"]) as cluster:
+        caller = cluster.launch_voters()[0]
+
+        def settled_places() -> Any:
+            def is_even() -> bool:
+                held = [node.gauge('pool_instances_running{pool="keyed"}') for node in cluster.nodes]
+                return sum(held) == 32 and max(held) - min(held) <= 1
+            wait_until("even partitions", is_even)
+            return caller.ask("places", count)
+
+        before = settled_places()
+        ready(cluster.launch_non_voter())
+        moved = sum(one != other for one, other in zip(before, settled_places()))
+    return [["keys that move when a fourth node joins three / all", f"{moved:,}", f"{count:,}",
+             report.goal(moved / count, at_most=0.35)]]
+
+
+PARTS = {part.__name__: part
+         for part in (cpu, scale, burst, rolling, pause, overload, bad, goodput, keys, moves)}
 
 
 def main() -> int:

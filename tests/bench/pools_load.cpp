@@ -7,7 +7,8 @@
 //   ready                                                   waits for a node's majority
 //   cpu                                                     its CPU seconds
 //   where                                                   the singleton's node, or "" after an error
-//   start POOL CALLS IN_FLIGHT RATE BYTES SLEEP_MS TIMEOUT_S  starts a load; a RATE replaces the closed loop
+//   places KEYS                                             the node of each of so many virtual actors
+//   start POOL CALLS IN_FLIGHT RATE BYTES SLEEP_MS TIMEOUT_S KEYS  starts a load; a RATE replaces the closed loop
 //   wait, stop                                              the load's result, after all calls or the open ones
 // It stops cleanly at the end of the input. SLOWDOWN multiplies the sleep of its instances. With FAILING, they return an error
 // instead of sleeping for more than 1 ms.
@@ -27,10 +28,12 @@
 struct Ping {
   std::string body;
   std::uint32_t sleep_ms = 0;
-  QUORATE_FIELDS(Ping, body, sleep_ms)
+  std::string key;
+  QUORATE_FIELDS(Ping, body, sleep_ms, key)
 };
 struct Where {
-  QUORATE_FIELDS(Where)
+  std::string key;
+  QUORATE_FIELDS(Where, key)
 };
 QUORATE_MESSAGES(Ping, Where)
 
@@ -43,6 +46,10 @@ using nlohmann::json;
 
 struct echo {
   using handle = caf::typed_actor<caf::result<std::string>(Ping), caf::result<std::string>(Where)>;
+};
+
+struct keyed_echo : echo {
+  static std::string key(const auto& message) { return message.key; }
 };
 
 echo::handle::behavior_type respond(const std::string& node) {
@@ -67,7 +74,8 @@ quorate::cluster_program program() {
       quorate::make_pool<echo>("sleepers", start, sleeping),
       quorate::make_pool<echo>("reference", start, sleeping), quorate::make_singleton<echo>("only", start),
       quorate::make_pool<echo>("narrow", start, {.detached = true}),
-      quorate::make_singleton<echo>("blocking", start, {.detached = true}));
+      quorate::make_singleton<echo>("blocking", start, {.detached = true}),
+      quorate::make_virtual_actors<keyed_echo>("keyed", start, {.idle = 1h}));
 }
 
 /// One actor sends all calls. Other threads use only `is_stopped` and `result`.
@@ -77,6 +85,7 @@ struct load {
   std::uint64_t calls = 0;
   std::uint64_t in_flight = 0;
   double rate = 0;
+  std::uint64_t keys = 0;
   std::atomic<bool> is_stopped = false;
   std::promise<json> result;
 
@@ -109,6 +118,9 @@ struct load {
   }
 
   void send() {
+    // A prime stride, so that successive calls have unrelated keys.
+    if (keys > 0)
+      ping.key = "key" + std::to_string(sent * 7'919 % keys);
     ++sent;
     ++open;
     self->request(target, caf::infinite, ping)
@@ -139,8 +151,9 @@ std::shared_ptr<load> read_load(const handle_source& find, std::istream& words) 
   std::string pool;
   std::size_t bytes = 0;
   int timeout = 0;
-  if (!(words >> pool >> run->calls >> run->in_flight >> run->rate >> bytes >> run->ping.sleep_ms >> timeout))
-    throw std::invalid_argument{"start takes a pool and six numbers"};
+  if (!(words >> pool >> run->calls >> run->in_flight >> run->rate >> bytes >> run->ping.sleep_ms >>
+        timeout >> run->keys))
+    throw std::invalid_argument{"start takes a pool and seven numbers"};
   run->ping.body.assign(bytes, 'x');
   run->target = find(pool, std::chrono::seconds{timeout});
   return run;
@@ -152,6 +165,14 @@ void spawn_sender(caf::actor_system& system, const std::shared_ptr<load>& run) {
     run->send_due();
     return {[run](caf::unit_t) {}};
   });
+}
+
+std::string place_of(caf::actor_system& system, const echo::handle& target, const Where& where) {
+  std::string place;
+  const caf::scoped_actor self{system};
+  self->request(target, caf::infinite, where)
+      .receive([&](const std::string& node) { place = node; }, [](const caf::error&) {});
+  return place;
 }
 
 void serve(caf::actor_system& system, const handle_source& find, const std::function<bool()>& ready = {}) {
@@ -168,10 +189,10 @@ void serve(caf::actor_system& system, const handle_source& find, const std::func
     } else if (verb == "cpu") {
       response = static_cast<double>(std::clock()) / CLOCKS_PER_SEC;
     } else if (verb == "where") {
-      const caf::scoped_actor self{system};
-      self->request(find("only", 2s), caf::infinite, Where{})
-          .receive([&](const std::string& node) { response = node; },
-                   [&](const caf::error&) { response = ""; });
+      response = place_of(system, find("only", 2s), {});
+    } else if (std::size_t keys = 0; verb == "places" && words >> keys) {
+      for (std::size_t key = 0; key < keys; ++key)
+        response.push_back(place_of(system, find("keyed", 30s), {"key" + std::to_string(key)}));
     } else if (verb == "start") {
       run = read_load(find, words);
       result = run->result.get_future();
@@ -188,7 +209,7 @@ void serve(caf::actor_system& system, const handle_source& find, const std::func
 
 handle_source pools_of(quorate::cluster_access& cluster) {
   return [&](const std::string& pool, std::chrono::seconds timeout) {
-    return cluster.pool<echo>(pool, timeout);
+    return pool == "keyed" ? cluster.pool<keyed_echo>(pool, timeout) : cluster.pool<echo>(pool, timeout);
   };
 }
 

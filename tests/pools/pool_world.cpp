@@ -47,6 +47,9 @@ struct pool_world::process {
   std::map<std::size_t, time_point> to_client_until;  ///< connections keep the order
   std::deque<box> from_clients;
   pool_figures figures;
+  std::shared_ptr<key_budget> budget;
+  time_point budget_alarm = time_point::max();
+  std::set<std::tuple<std::uint32_t, boot_id, std::uint64_t>> cancellations;  ///< that it has sent
 
   [[nodiscard]] time_point clock(time_point real) const { return (real + clock_offset) * rate_percent / 100; }
   [[nodiscard]] duration lease() const { return setup->pools[singleton_pool].options.lease; }
@@ -55,9 +58,9 @@ struct pool_world::process {
 struct pool_world::term {
   std::size_t pool;
   std::uint64_t number;
-  instance_group group;
+  std::unique_ptr<instance_set> group;
   time_point valid_until;
-  std::map<instance_group::instance_id, std::shared_ptr<instance>> instances = {};
+  std::map<instance_set::instance_id, std::shared_ptr<instance>> instances = {};
   std::map<std::uint64_t, std::size_t> calls = {};  ///< their records
   instance_counts reported = {};
   time_point alarm = time_point::max();
@@ -66,7 +69,8 @@ struct pool_world::term {
 struct pool_world::instance {
   std::weak_ptr<process> node;
   std::shared_ptr<term> of;
-  instance_group::instance_id id;
+  instance_set::instance_id id;
+  std::string key;
   std::uint64_t token = 0;
   bool is_wanted = true;
   bool has_exited = false;
@@ -78,15 +82,15 @@ struct pool_world::client {
   std::map<std::uint32_t, process_ptr> connections = {};
 };
 
-pool_world::pool_world(std::uint64_t seed, scenario kind, mutant planted)
-    : random_(seed), kind_(kind), planted_(planted) {
+pool_world::pool_world(std::uint64_t seed, scenario kind, mutant planted, variant with)
+    : random_(seed), kind_(kind), planted_(planted), with_(with) {
   wire::Epoch record;
-  record.set_level(pools_level);
+  record.set_level(has_keys() ? virtual_actors_level : pools_level);
   for (std::uint32_t node = 1; node <= node_count; ++node) {
     auto& seat = node < node_count ? *record.add_members() : *record.add_observers()->mutable_node();
     seat.set_id(node);
     seat.set_name(text(node_id{node}));
-    for (const auto* pool : {"pool", "single"})
+    for (const auto* pool : {"pool", has_keys() ? "single#" : "single"})
       seat.add_protocols(std::string{pool_entry_prefix} + pool);
   }
   record_ = std::make_shared<const wire::Epoch>(std::move(record));
@@ -148,6 +152,19 @@ void pool_world::transmit(const process_ptr& from, node_id to, const box& messag
   if (!nodes_.contains(to.value) || side_.contains(from->node) != side_.contains(to.value) ||
       cut_.contains({from->node, to.value}))
     return;
+  if (const auto* calls = message.get<channel_calls>();
+      calls != nullptr && planted_ == mutant::cancellation_sent_once) {
+    auto rest = *calls;
+    const auto is_repeated = [&](const channel_call& call) {
+      return has_verb(call.body, pool_verb::cancel) &&
+             from->cancellations.contains({to.value, rest.service_boot, call.number});
+    };
+    if (std::erase_if(rest.list, is_repeated) > 0)
+      return transmit(from, to, box::of(std::move(rest)));
+    for (const auto& call : rest.list)
+      if (has_verb(call.body, pool_verb::cancel))
+        from->cancellations.emplace(to.value, rest.service_boot, call.number);
+  }
   require(message.wire_size() <= simulated_link_bytes / 4, "a quarter of the link");
   const auto copies = !is_faulty_ || chance(90) ? 1 : 2 * random_.below(2);
   for (std::uint64_t copy = 0; copy < copies; ++copy)
@@ -205,6 +222,13 @@ void pool_world::boot(std::uint32_t node) {
     one->setup->pools[0].options.handler_timeout = 5min;
   if (kind_ == scenario::blocking_singleton)
     one->setup->pools[singleton_pool].options.concurrency = 64;
+  if (auto& keyed = one->setup->pools[singleton_pool]; has_keys()) {
+    keyed.is_singleton = false;
+    keyed.is_virtual = true;
+    keyed.options.idle = chance(50) ? 100ms : 3s;
+    keyed.options.keys_max = is_hostile() && chance(30) ? 1 : 100;
+    one->budget = std::make_shared<key_budget>(keyed);
+  }
   one->setup->link_bytes = simulated_link_bytes;
   one->setup->show_routed = [weak](auto figures) { weak.lock()->figures.routed = std::move(figures); };
   one->setup->show_hosted = [weak](auto figures) { weak.lock()->figures.hosted = std::move(figures); };
@@ -405,6 +429,8 @@ void pool_world::request_lease(const process_ptr& from, const client_request& re
     command.ParseFromString(std::string{body.view().substr(2)});
     if (const auto rows = read_leases(rows_); planted_ == mutant::no_version_check && !rows.leases().empty())
       command.mutable_leases(0)->set_version(rows.leases(0).version());
+    if (planted_ == mutant::want_ignored && command.action() == lease_wire::Request::WANT)
+      command.clear_leases();
     if (planted_ == mutant::no_token_floor)
       command.clear_token_floor();
     // A node's command may be executed twice.
@@ -432,26 +458,41 @@ void pool_world::take_orders(const process_ptr& node, instance_orders orders) {
                              ? valid_until + stretch
                              : valid_until;
       if (what == instance_orders::action::start) {
-        node->terms[{pool, number}] =
-            std::make_shared<term>(term{pool, number, {node->setup->pools[pool], until, now}, until});
+        const auto& known = node->setup->pools[pool];
+        const auto of = node->terms[{pool, number}] =
+            std::make_shared<term>(term{pool, number, nullptr, until});
+        if (known.is_virtual)
+          of->group = std::make_unique<key_group>(known, node->budget, until);
+        else
+          of->group = std::make_unique<instance_group>(known, until, now);
         node->last_lease = pool == singleton_pool ? number : node->last_lease;
       } else if (const auto of = node->terms.find({pool, number}); of == node->terms.end()) {
         continue;
       } else if (what == instance_orders::action::stop) {
-        of->second->group.stop(now);
+        of->second->group->stop(now);
       } else if (!is_stretched || (until > of->second->valid_until && valid_until > now)) {
-        of->second->group.set_valid_until(of->second->valid_until = until);
+        of->second->group->set_valid_until(of->second->valid_until = until);
       }
     }
     instance_reports refused;
     for (const auto& call : orders.calls) {
-      if (const auto of = node->terms.find({call.pool, call.term}); of == node->terms.end()) {
+      auto of = node->terms.find({call.pool, call.term});
+      if (planted_ == mutant::key_in_wrong_partition && call.pool == singleton_pool && chance(10))
+        of = node->terms.lower_bound({call.pool, 0});
+      if (of == node->terms.end()) {
         refused.results.push_back({call.id, call_fate::refused});
       } else {
         of->second->calls[call.id] = number_in_call(call.body);
-        of->second->group.add(call.id, call.deadline, now);
+        const auto& record = calls_[number_in_call(call.body)];
+        of->second->group->add({call.id, call.deadline, record.key, std::to_string(record.client)}, now);
       }
     }
+    for (const auto& cancelled : orders.cancellations)
+      for (const auto& [key, of] : node->terms) {
+        of->group->cancel(cancelled.id);
+        if (planted_ == mutant::cancelled_while_running)
+          of->group->finished(cancelled.id, errc::cancelled, {}, now);
+      }
     if (!refused.results.empty())
       deliver(node, node_id{node->node}, box::of(std::move(refused)));
     for (const auto& [key, of] : std::map{node->terms})
@@ -460,20 +501,25 @@ void pool_world::take_orders(const process_ptr& node, instance_orders orders) {
 }
 
 void pool_world::supervise(const process_ptr& node, const std::shared_ptr<term>& of) {
-  auto todo = of->group.take(node->clock(now_));
+  if (!node->is_alive && has_keys())
+    return;
+  auto todo = of->group->take(node->clock(now_));
   if (planted_ != mutant::calls_reordered)
-    of->group.verify();
+    of->group->verify();
   for (const auto& result : todo.results)
     if (const auto& call = calls_[of->calls.at(result.number)]; result.fate == call_fate::finished &&
                                                                 result.code == errc::ok && call.is_ordered &&
                                                                 kind_ != scenario::stopped_clocks)
-      require(newest_token_ < of->number + limits::lease_tokens, "no response from a replaced instance");
+      require(newest_tokens_[call.key] <
+                  of->number + (has_keys() ? limits::partition_tokens : limits::lease_tokens),
+              "no response from a replaced instance");
   for (const auto& [id, is_forced] : todo.endings) {
     const auto one = of->instances.at(id);
     one->is_wanted = !is_forced;
-    if (planted_ == mutant::release_before_exit && !is_forced) {
+    if ((planted_ == mutant::release_before_exit && !is_forced) ||
+        (planted_ == mutant::idle_successor_does_not_wait && !is_forced && !of->group->counts().is_closed)) {
       of->instances.erase(id);
-      of->group.exited(id, "has exited", node->clock(now_));
+      of->group->exited(id, "has exited", {}, node->clock(now_));
       later_at(node, {}, [this, node, of] { supervise(node, of); });
     }
     if (one->busy_until == time_point::max())
@@ -482,8 +528,8 @@ void pool_world::supervise(const process_ptr& node, const std::shared_ptr<term>&
     later_at(node, up_to(is_hostile() && chance(20) ? 8s : duration{20ms}),
              [this, node, one] { exit_instance(node, one); });
   }
-  for (const auto& id : todo.starts)
-    start_instance(node, of, id);
+  for (const auto& start : todo.starts)
+    start_instance(node, of, start);
   for (const auto& [id, call] : todo.deliveries)
     execute(node, of->instances.at(id), call);
   for (const auto& probe : todo.probes) {
@@ -491,12 +537,12 @@ void pool_world::supervise(const process_ptr& node, const std::shared_ptr<term>&
         planted_ == mutant::mailbox_not_probed ? now_ : of->instances.at(probe.instance)->busy_until;
     if (busy_until != time_point::max())
       later_at(node, std::max(busy_until - now_, duration{}), [this, node, of, probe] {
-        of->group.probed(probe, node->clock(now_));
+        of->group->probed(probe, node->clock(now_));
         supervise(node, of);
       });
   }
   instance_reports reports{std::move(todo.results), {}};
-  if (std::exchange(of->reported, of->group.counts()) != of->group.counts()) {
+  if (std::exchange(of->reported, of->group->counts()) != of->group->counts()) {
     auto& counts =
         reports.changes.emplace_back(instance_reports::change{of->pool, of->number, of->reported}).counts;
     if (planted_ == mutant::stall_not_reported)
@@ -510,7 +556,17 @@ void pool_world::supervise(const process_ptr& node, const std::shared_ptr<term>&
     later(0s, [this, node, message = box::of(std::move(reports))] {
       deliver(node, node_id{node->node}, message);
     });
-  if (const auto due = of->group.due(); due < of->alarm && !of->reported.has_ended) {
+  if (const auto due = node->budget ? node->budget->due() : time_point::max(); due < node->budget_alarm) {
+    node->budget_alarm = due;
+    later_at(node, std::max(due - node->clock(now_), duration{}) * 100 / node->rate_percent + 1us,
+             [this, node] {
+               node->budget_alarm = time_point::max();
+               node->budget->retire_idle(node->clock(now_));
+               for (const auto& [key, each] : std::map{node->terms})
+                 supervise(node, each);
+             });
+  }
+  if (const auto due = of->group->due(); due < of->alarm && !of->reported.has_ended) {
     of->alarm = due;
     later_at(node, std::max(due - node->clock(now_), duration{}) * 100 / node->rate_percent + 1us,
              [this, node, of] {
@@ -521,25 +577,26 @@ void pool_world::supervise(const process_ptr& node, const std::shared_ptr<term>&
 }
 
 void pool_world::start_instance(const process_ptr& node, const std::shared_ptr<term>& of,
-                                instance_group::instance_id id) {
-  const auto one = of->instances[id] = std::make_shared<instance>(instance{node, of, id});
+                                const instance_set::start& start) {
+  const auto one = of->instances[start.instance] =
+      std::make_shared<instance>(instance{node, of, start.instance, start.key});
   const auto is_slow =
       kind_ == scenario::slow_starts && node->boot.value > node_count && of->pool != singleton_pool;
   later_at(node, is_slow ? duration{25s} : 1ms, [this, node, one] {
-    one->of->group.started(one->id, node->clock(now_));
+    one->of->group->started(one->id, node->clock(now_));
     supervise(node, one->of);
   });
   if (of->pool != singleton_pool)
     return;
-  one->token = of->number + (planted_ == mutant::token_reused ? 0 : id.serial);
+  one->token = of->number + (planted_ == mutant::token_reused ? 0 : start.token_offset);
   std::erase_if(singletons_, [](const auto& other) { return other->has_exited; });
   if (kind_ != scenario::stopped_clocks) {
     for (const auto& other : singletons_)
-      if (const auto at = other->node.lock(); at && at->is_alive)
+      if (const auto at = other->node.lock(); at && at->is_alive && other->key == one->key)
         require(!other->is_wanted || at->clock(now_) >= other->of->valid_until, "one valid instance");
-    require(one->token >= newest_token_, "tokens grow");
+    require(one->token >= newest_tokens_[one->key] + (has_keys() ? 1 : 0), "tokens grow");
   }
-  newest_token_ = one->token;
+  newest_tokens_[one->key] = one->token;
   singletons_.push_back(one);
   starts_.emplace_back(now_, node->node);
   keep_writing(node, one, std::nullopt);
@@ -551,12 +608,14 @@ void pool_world::keep_writing(const process_ptr& node, const std::shared_ptr<ins
   const auto version = std::make_shared<std::optional<std::uint64_t>>();
   const auto write = [this, one, base, version] {
     const auto is_fenced = planted_ != mutant::no_fence && (base || planted_ != mutant::load_by_query);
-    if (is_fenced && raise_fence(rows_, "single", "ledger", "key", one->token)) {
+    if (is_fenced && raise_fence(rows_, "single", "ledger", "key", one->token,
+                                 has_keys() ? std::optional<std::string_view>{one->key} : std::nullopt)) {
       ++totals_.stale_writes_refused;
       return;
     }
-    require(base.value_or(stored_version_) == stored_version_, "no lost update");
-    *version = stored_version_ += base ? 1 : 0;
+    auto& stored = stored_versions_[one->key];
+    require(base.value_or(stored) == stored, "no lost update");
+    *version = stored += base ? 1 : 0;
   };
   order(node, write, [this, node, one, version] {
     if (!*version)
@@ -569,14 +628,18 @@ void pool_world::keep_writing(const process_ptr& node, const std::shared_ptr<ins
 }
 
 void pool_world::execute(const process_ptr& node, const std::shared_ptr<instance>& one, std::uint64_t call) {
-  calls_[one->of->calls.at(call)].runs.push_back(++executions_);
+  auto& record = calls_[one->of->calls.at(call)];
+  record.runs.push_back(++executions_);
+  record.nodes.push_back(node->node);
+  // A lost cancellation is repeated after a poll or two.
+  require(is_hostile() || now_ < record.cancelled_at.value_or(now_) + 2s, "a cancelled call does not start");
   const auto is_bad =
       node->node == bad_node_ && (one->of->pool == singleton_pool) == (kind_ == scenario::stuck_singleton);
   if (is_bad && kind_ == scenario::failing_node)
     return later_at(node, {}, [this, node, one, call] {
       const auto code =
           planted_ == mutant::failure_taken_for_rejection ? errc::precondition_failed : errc::unknown_outcome;
-      one->of->group.finished(call, code, {}, node->clock(now_));
+      one->of->group->finished(call, code, {}, node->clock(now_));
       supervise(node, one->of);
     });
   if (is_bad) {
@@ -596,7 +659,7 @@ void pool_world::execute(const process_ptr& node, const std::shared_ptr<instance
     auto now = node->clock(now_);
     if (planted_ == mutant::no_check_of_responses)
       now = std::min(now, one->of->valid_until - 1ns);
-    one->of->group.finished(call, errc::ok, payload{std::string(random_.below(600), 'r')}, now);
+    one->of->group->finished(call, errc::ok, payload{std::string(random_.below(600), 'r')}, now);
     supervise(node, one->of);
   });
 }
@@ -604,7 +667,7 @@ void pool_world::execute(const process_ptr& node, const std::shared_ptr<instance
 void pool_world::exit_instance(const process_ptr& node, const std::shared_ptr<instance>& one) {
   if (std::exchange(one->has_exited, true) || one->of->instances.erase(one->id) == 0)
     return;
-  one->of->group.exited(one->id, "has exited", node->clock(now_));
+  one->of->group->exited(one->id, "has exited", {}, node->clock(now_));
   supervise(node, one->of);
 }
 
@@ -628,9 +691,23 @@ void pool_world::tick_client(std::size_t index) {
     const auto body = std::to_string(number) + std::string(random_.below(400), ' ');
     const auto key = std::to_string(random_.below(8));
     calls_.push_back({index, is_ordered, is_idempotent, now_});
-    clients_[index]->core.submit(
-        token{number}, make_actor_request({is_ordered ? "single" : "pool", "M", key, body}, false).body,
-        is_idempotent || planted_ == mutant::silence_taken_for_refusal, now_ + call_timeout);
+    auto& call = calls_.back();
+    call.key = is_ordered && has_keys() ? key : "";
+    call.is_broadcast = with_ == variant::cancellations && !is_ordered && !is_idempotent && chance(30);
+    auto request = make_actor_request({is_ordered ? "single" : "pool", "M", key, body}, false).body;
+    std::stop_source source{std::nostopstate};
+    if (with_ == variant::cancellations && chance(30)) {
+      source = std::stop_source{};
+      later(up_to(chance(50) ? 20ms : 1s), [this, source, number] {
+        std::stop_source{source}.request_stop();
+        calls_[number].cancelled_at = now_;
+      });
+    }
+    const auto is_repeated = planted_ == mutant::silence_taken_for_refusal ||
+                             (planted_ == mutant::broadcast_repeated && call.is_broadcast);
+    clients_[index]->core.submit(token{number},
+                                 call.is_broadcast ? with_verb(request, pool_verb::broadcast) : request,
+                                 is_idempotent || is_repeated, now_ + call_timeout, source.get_token());
   }
   flush_client(index);
 }
@@ -642,6 +719,8 @@ void pool_world::flush_client(std::size_t index) {
     auto& call = calls_.at(result.id.value);
     require(!call.result && now_ <= call.sent + call_timeout + 50ms, "one result by the deadline");
     call.result = result.code;
+    if (call.is_broadcast && result.code == errc::ok)
+      check_broadcast(call, result.body);
   }
   for (auto& [node, requests] : todo.requests) {
     const auto to = own.connections.at(static_cast<std::uint32_t>(node + 1));
@@ -656,23 +735,49 @@ void pool_world::flush_client(std::size_t index) {
   }
 }
 
+void pool_world::check_broadcast(const call_record& call, const payload& response) const {
+  pool_wire::Broadcast all;
+  require(all.ParseFromString(std::string{response.view()}) && all.responses_size() == node_count,
+          "a result for each node");
+  for (std::uint32_t node = 1; const auto& one : all.responses()) {
+    const auto code = static_cast<errc>(one.code());
+    const auto runs = std::ranges::count(call.nodes, node++);
+    require(runs <= 1, "at most once");
+    require(code == errc::unknown_outcome || (code == errc::ok) == (runs == 1),
+            "a broadcast's results are true");
+  }
+}
+
+void pool_world::check_balance() const {
+  for (const auto& [number, node] : nodes_)
+    require(node->figures.hosted.at("single").running == key_partitions / node_count,
+            "partitions spread evenly");
+}
+
 void pool_world::check_calls(time_point healed_at) {
-  std::map<std::size_t, std::uint64_t> last_run;
+  std::map<std::pair<std::size_t, std::string>, std::uint64_t> last_run;
   for (const auto& call : calls_) {
     require(call.result.has_value(), "one result by the deadline");
     const auto code = call.result.value_or(errc::ok);
     // A client and a router may each repeat it.
-    require(call.runs.size() <= (call.is_idempotent ? 3U : 1U), "at most once");
+    require(call.runs.size() <= (call.is_broadcast    ? std::set(call.nodes.begin(), call.nodes.end()).size()
+                                 : call.is_idempotent ? 3U
+                                                      : 1U),
+            "at most once");
+    ++totals_.results[code];
+    require(code != errc::cancelled || call.cancelled_at, "only its caller cancels a call");
     require(code == errc::ok || code == errc::unknown_outcome || call.runs.empty(), "not_executed is true");
+    if (code == errc::cancelled || call.is_broadcast)
+      continue;
     require(code != errc::ok || !call.runs.empty(), "success is true");
     require(code == errc::ok || is_hostile() || kind_ == scenario::restores || has_bad_instances(),
             "no failure without a crash");
     require(code == errc::ok || code == errc::overloaded || call.sent < healed_at || has_bad_instances(),
             "recovery");
     if (call.is_ordered && code == errc::ok && !call.is_idempotent)
-      require(std::exchange(last_run[call.client], call.runs.front()) < call.runs.front(), "order");
+      require(std::exchange(last_run[{call.client, call.key}], call.runs.front()) < call.runs.front(),
+              "order");
     totals_.repeats += call.runs.size() > 1 ? 1 : 0;
-    ++totals_.results[code];
   }
   totals_.calls = calls_.size();
   totals_.instances = starts_.size();
@@ -719,6 +824,8 @@ pool_world::totals pool_world::run() {
     run_for(25s);
   } else if (kind_ == scenario::rolling_restart || kind_ == scenario::slow_starts) {
     restart_nodes();
+  } else if (with_ == variant::cancellations) {
+    run_for(30s);
   } else if (has_bad_instances()) {
     bad_node_ = kind_ == scenario::stuck_singleton ? starts_.back().second
                 : kind_ == scenario::blocking_singleton
@@ -744,7 +851,8 @@ pool_world::totals pool_world::run() {
       boot(node);
     }
     run_for(3s);
-    require(newest_token_ > 1'000'000, "tokens grow");
+    require(std::ranges::any_of(newest_tokens_, [](const auto& one) { return one.second > 1'000'000; }),
+            "tokens grow");
   }
   const auto healed_at = now_;
   run_for(2s);
@@ -754,9 +862,13 @@ pool_world::totals pool_world::run() {
        !std::ranges::all_of(calls_, [](const auto& call) { return call.result.has_value(); });)
     run_for(500ms);
   // A stuck singleton moves after two timeouts of its handler, and calls with a key wait for a hanging node until their deadline.
-  if (has_bad_instances())
+  if (has_bad_instances() && with_ == variant::singleton)
     check_progress(kind_ == scenario::stuck_singleton ? 12s : kind_ == scenario::hanging_node ? 25s : 8s);
   check_calls(healed_at);
+  if (has_keys()) {
+    run_for(15s);
+    check_balance();
+  }
   return totals_;
 }
 

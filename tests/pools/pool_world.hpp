@@ -6,6 +6,7 @@
 #include "actors/no_rows.hpp"
 #include "runtime/client/client_pools.hpp"
 #include "runtime/framework/pools/instance_group.hpp"
+#include "runtime/framework/pools/key_group.hpp"
 #include "runtime/framework/pools/pool_router.hpp"
 #include "runtime/framework/pools/pool_service.hpp"
 #include "runtime/state/machine_view.hpp"
@@ -60,6 +61,19 @@ enum class mutant : std::uint8_t {
   stuck_node_keeps_lease,
   probe_ignores_pools,
   mailbox_not_probed,
+  idle_successor_does_not_wait,
+  key_in_wrong_partition,
+  want_ignored,
+  cancellation_sent_once,
+  cancelled_while_running,
+  broadcast_repeated,
+};
+
+/// What a scenario has besides the pool.
+enum class variant : std::uint8_t {
+  singleton,
+  virtual_actors,  ///< in place of the singleton, with few seats and a short idle time
+  cancellations,   ///< the singleton, and callers that cancel and broadcast
 };
 
 /// Its text names the invariant.
@@ -80,7 +94,8 @@ public:
     std::map<errc, std::uint64_t> results = {};
   };
 
-  pool_world(std::uint64_t seed, scenario kind, mutant planted = mutant::none);
+  pool_world(std::uint64_t seed, scenario kind, mutant planted = mutant::none,
+             variant with = variant::singleton);
   ~pool_world();
   pool_world(const pool_world&) = delete;
   pool_world& operator=(const pool_world&) = delete;
@@ -105,6 +120,10 @@ private:
     time_point sent{};
     std::vector<std::uint64_t> runs = {};  ///< positions among all executions
     std::optional<errc> result = {};
+    std::string key = {};  ///< of a virtual actor
+    bool is_broadcast = false;
+    std::vector<std::uint32_t> nodes = {};  ///< of `runs`
+    std::optional<time_point> cancelled_at = {};
   };
 
   // Time and the network.
@@ -118,6 +137,7 @@ private:
   [[nodiscard]] bool has_bad_instances() const {
     return kind_ >= scenario::failing_node && kind_ != scenario::slow_starts;
   }
+  [[nodiscard]] bool has_keys() const { return with_ == variant::virtual_actors; }
   [[nodiscard]] bool has_majority(std::uint32_t node) const;
   void transmit(const process_ptr& from, node_id to, const box& message);
   [[nodiscard]] channel_calls tampered(const process& at, node_id& from, channel_calls calls, bool is_copy);
@@ -140,7 +160,7 @@ private:
   void take_orders(const process_ptr& node, instance_orders orders);
   void supervise(const process_ptr& node, const std::shared_ptr<term>& of);
   void start_instance(const process_ptr& node, const std::shared_ptr<term>& of,
-                      instance_group::instance_id id);
+                      const instance_set::start& start);
   void keep_writing(const process_ptr& node, const std::shared_ptr<instance>& one,
                     std::optional<std::uint64_t> base);
   void execute(const process_ptr& node, const std::shared_ptr<instance>& one, std::uint64_t call);
@@ -151,12 +171,15 @@ private:
   void flush_client(std::size_t index);
   void send_to_client(const process_ptr& from, std::size_t index, action what);
   void check_calls(time_point healed_at);
+  void check_broadcast(const call_record& call, const payload& response) const;
+  void check_balance() const;
   void restart_nodes();
   void check_progress(time_point from);
 
   prng random_;
   scenario kind_;
   mutant planted_;
+  variant with_;
   time_point now_{};
   std::multimap<time_point, action> events_;
   bool is_faulty_ = true;
@@ -176,10 +199,11 @@ private:
   time_point held_until_{};
   std::uint64_t history_ = 0;  ///< counts the restores
   std::shared_ptr<const wire::Epoch> record_;
-  std::uint64_t stored_version_ = 0;  ///< behind the singleton's fence
+  std::map<std::string, std::uint64_t>
+      stored_versions_;  ///< behind the fences, by key; the singleton's is empty
 
-  std::vector<std::shared_ptr<instance>> singletons_;  ///< that have not exited
-  std::uint64_t newest_token_ = 0;
+  std::vector<std::shared_ptr<instance>> singletons_;   ///< that have not exited
+  std::map<std::string, std::uint64_t> newest_tokens_;  ///< likewise
   std::vector<std::pair<time_point, std::uint32_t>> starts_;
   std::uint64_t executions_ = 0;
   totals totals_;

@@ -15,10 +15,11 @@ using namespace std::chrono_literals;
 namespace {
 
 /// Returns the invariant that the run breaks, or nothing.
-std::string violation_in(std::uint64_t seed, scenario kind, mutant planted, pool_world::totals& sum) {
+std::string violation_in(std::uint64_t seed, scenario kind, mutant planted, pool_world::totals& sum,
+                         variant with) {
   const testing::invariant_trap trap;
   try {
-    const auto totals = pool_world{seed, kind, planted}.run();
+    const auto totals = pool_world{seed, kind, planted, with}.run();
     sum.calls += totals.calls;
     sum.repeats += totals.repeats;
     sum.instances += totals.instances;
@@ -31,13 +32,14 @@ std::string violation_in(std::uint64_t seed, scenario kind, mutant planted, pool
   }
 }
 
-pool_world::totals explore(scenario kind, std::uint64_t usual_seeds = 400) {
+pool_world::totals explore(scenario kind, std::uint64_t usual_seeds = 400,
+                           variant with = variant::singleton) {
   const auto* wanted = std::getenv("QUORATE_SEEDS");
   const auto seeds =
       testing::seeds_for_tier(wanted != nullptr ? std::strtoull(wanted, nullptr, 10) : usual_seeds);
   pool_world::totals sum;
   for (std::uint64_t seed = 1; seed <= seeds; ++seed)
-    CHECK_MESSAGE(violation_in(seed, kind, mutant::none, sum) == "", "seed ", seed);
+    CHECK_MESSAGE(violation_in(seed, kind, mutant::none, sum, with) == "", "seed ", seed);
   return sum;
 }
 
@@ -58,6 +60,9 @@ TEST_CASE("fences prevent a lost update even if the clocks of frozen processes s
 
 TEST_CASE("no simulated call fails in a rolling restart") {
   auto sum = explore(scenario::rolling_restart);
+  // In these, a node's last call takes longer than it waits for a silent client.
+  for (const auto seed : {94U, 165U})
+    CHECK(violation_in(seed, scenario::rolling_restart, mutant::none, sum, variant::singleton) == "");
   CHECK(sum.results[errc::ok] == sum.calls);
 }
 
@@ -78,6 +83,28 @@ TEST_CASE("simulated calls keep succeeding beside instances that fail at once, h
 TEST_CASE("a singleton stays through backups and wrong calendar clocks") {
   auto sum = explore(scenario::backups);
   CHECK(sum.results[errc::ok] == sum.calls);
+}
+
+TEST_CASE(
+    "simulated virtual actors have one valid instance for each key, and spread evenly again after faults") {
+  auto sum = explore(scenario::chaos, 150, variant::virtual_actors);
+  CHECK(sum.results[errc::ok] > sum.calls / 2);
+  CHECK(sum.instances > sum.calls / 20);
+  CHECK(sum.stale_writes_refused > 0);
+  CHECK(explore(scenario::stopped_clocks, 50, variant::virtual_actors).stale_writes_refused > 0);
+  CHECK(explore(scenario::restores, 20, variant::virtual_actors).instances > 0);
+}
+
+TEST_CASE("no simulated call of a virtual actor fails in a rolling restart") {
+  auto sum = explore(scenario::rolling_restart, 100, variant::virtual_actors);
+  CHECK(sum.results[errc::ok] == sum.calls);
+}
+
+TEST_CASE("simulated cancellations and broadcasts report what has run") {
+  for (const auto kind : {scenario::chaos, scenario::rolling_restart, scenario::blocking_singleton}) {
+    CAPTURE(kind);
+    CHECK(explore(kind, 100, variant::cancellations).results[errc::cancelled] > 0);
+  }
 }
 
 TEST_CASE("tokens grow across a restore") {
@@ -101,6 +128,7 @@ TEST_CASE("each mutant of the pools breaks its invariant") {
     scenario kind;
     std::string_view invariant;
     std::uint64_t first_seed = 1;  ///< known to catch it
+    variant with = variant::singleton;
   };
   const expectation all[] = {
       {mutant::validity_from_response, scenario::chaos, "one valid instance", 145},
@@ -112,7 +140,7 @@ TEST_CASE("each mutant of the pools breaks its invariant") {
       {mutant::no_check_of_responses, scenario::chaos, "no response from a replaced instance", 500},
       {mutant::no_fence, scenario::chaos, "no lost update", 7},
       {mutant::token_reused, scenario::chaos, "no lost update", 7},
-      {mutant::load_by_query, scenario::chaos, "no lost update", 21},
+      {mutant::load_by_query, scenario::chaos, "no lost update", 22},
       {mutant::no_token_floor, scenario::restores, "tokens grow"},
       {mutant::no_deduplication, scenario::chaos, "at most once"},
       {mutant::any_boot, scenario::chaos, "at most once", 32},
@@ -126,11 +154,24 @@ TEST_CASE("each mutant of the pools breaks its invariant") {
       {mutant::stuck_node_keeps_lease, scenario::stuck_singleton, "progress"},
       {mutant::probe_ignores_pools, scenario::slow_starts, "no failure without a crash"},
       {mutant::mailbox_not_probed, scenario::blocking_singleton, "progress"},
+      {mutant::idle_successor_does_not_wait, scenario::chaos, "one valid instance", 1,
+       variant::virtual_actors},
+      {mutant::release_before_exit, scenario::chaos, "one valid instance", 1, variant::virtual_actors},
+      {mutant::key_in_wrong_partition, scenario::rolling_restart, "one valid instance", 1,
+       variant::virtual_actors},
+      {mutant::token_reused, scenario::chaos, "tokens grow", 1, variant::virtual_actors},
+      {mutant::no_fence, scenario::chaos, "no lost update", 3, variant::virtual_actors},
+      {mutant::want_ignored, scenario::rolling_restart, "partitions spread evenly", 1,
+       variant::virtual_actors},
+      {mutant::cancellation_sent_once, scenario::blocking_singleton, "a cancelled call does not start", 15,
+       variant::cancellations},
+      {mutant::cancelled_while_running, scenario::chaos, "not_executed is true", 5, variant::cancellations},
+      {mutant::broadcast_repeated, scenario::chaos, "at most once", 4, variant::cancellations},
   };
-  for (const auto& [planted, kind, invariant, first_seed] : all) {
+  for (const auto& [planted, kind, invariant, first_seed, with] : all) {
     pool_world::totals ignored;
     auto seed = first_seed;
-    while (seed < first_seed + 1'000 && violation_in(seed, kind, planted, ignored) != invariant)
+    while (seed < first_seed + 1'000 && violation_in(seed, kind, planted, ignored, with) != invariant)
       ++seed;
     CHECK_MESSAGE(seed < first_seed + 1'000, "mutant ", static_cast<int>(planted), " survives");
     WARN_MESSAGE(seed == first_seed, "mutant ", static_cast<int>(planted), " is first caught with seed ",

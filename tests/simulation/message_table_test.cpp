@@ -279,7 +279,7 @@ TEST_CASE("every message that a role sends is taken by the role that it is for, 
       "feed_credit",     "node_stops",      "batch_executed",    "disk_room",          "policy_change",
       "own_figures",     "traced_batches",  "keyspace_requests", "keyspace_subscribe", "keyspace_credit",
       "keyspace_admin",  "external_calls",  "external_gone",     "routes_request",     "shard_erased",
-      "program_request"};
+      "program_request", "client_backlog"};
   for (const auto* type : taken)
     CHECK_MESSAGE((sent.contains(type) || from_outside.contains(type->name)), type->name);
 }

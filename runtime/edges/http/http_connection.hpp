@@ -73,6 +73,12 @@ public:
   /// At once.
   void close();
   [[nodiscard]] bool closed() const { return closed_; }
+  [[nodiscard]] bool half_closed() const { return half_closed_; }
+  /// Few TLS libraries can close only their sending direction, so their users close that of the socket.
+  void expect_half_close() {
+    if (!closed_)
+      stream_->allow_abrupt_end();
+  }
 
 private:
   /// A request's place in the row of answers.

@@ -48,6 +48,7 @@ constexpr std::array rows{
     http_error_row{http_error::last_admin, 409, "last_admin"},
     http_error_row{http_error::keyspace_exists, 409, "keyspace_exists"},
     http_error_row{http_error::too_few_nodes, 409, "too_few_nodes"},
+    http_error_row{http_error::cancelled, 409, "cancelled"},
     http_error_row{http_error::compacted, 410, "compacted"},
     http_error_row{http_error::precondition_failed, 412, "precondition_failed"},
     http_error_row{http_error::too_large, 413, "too_large"},
@@ -179,6 +180,8 @@ http_error http_error_of(errc code) {
     return http_error::too_few_nodes;
   case errc::no_instance:
     return http_error::no_instance;
+  case errc::cancelled:
+    return http_error::cancelled;
   case errc::ok:
   case errc::bad_config:
   case errc::io_failed:

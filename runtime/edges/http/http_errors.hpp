@@ -53,6 +53,7 @@ enum class http_error : std::uint8_t {
   last_admin,
   keyspace_exists,
   too_few_nodes,
+  cancelled,
   compacted,
   precondition_failed,
   too_large,

@@ -20,10 +20,17 @@ http_origin::http_origin(http_loop& loop, std::shared_ptr<http_connection> conne
     : loop_(loop), connection_(std::move(connection)), slot_(slot), page_(*call.page),
       answer_(std::move(call.answer)), follow_up_(std::move(call.follow_up)), then_(std::move(call.then)),
       authorization_(std::move(call.ignored_authorization)),
-      is_from_allowed_origin_(call.is_from_allowed_origin) {}
+      is_from_allowed_origin_(call.is_from_allowed_origin) {
+  if (call.request.cancels_on_close)
+    connection_->expect_half_close();
+}
 
 bool http_origin::is_gone() const {
   return connection_->closed();
+}
+
+bool http_origin::has_hung_up() const {
+  return connection_->closed() || connection_->half_closed();
 }
 
 request_source http_origin::source() const {

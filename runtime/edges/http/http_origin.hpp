@@ -22,6 +22,7 @@ public:
 
   void respond(request_result& result) override;
   [[nodiscard]] bool is_gone() const override;
+  [[nodiscard]] bool has_hung_up() const override;
   [[nodiscard]] request_source source() const override;
   [[nodiscard]] bool authenticate(request_guard& guard) const override;
   void deny(const denial& why) override;

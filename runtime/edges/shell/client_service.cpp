@@ -451,7 +451,7 @@ void client_service::forget(std::uint64_t number) {
     by_opening_.erase(opening);
   stop_streams(c->second);
   end_shard_calls(number, c->second);
-  end_pool_calls(c->second);
+  end_pool_calls(number, c->second);
   clients_.erase(c);
 }
 

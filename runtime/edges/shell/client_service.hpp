@@ -65,9 +65,10 @@ private:
         {};  ///< commands whose outcome is still to be recorded
     /// The same for commands and queries in shards.
     std::map<std::pair<group_id, command_id>, std::shared_ptr<audit_entry>> shard_audits = {};
-    fair_share::ticket share = {};     ///< of the connections
-    bool has_pools = false;            ///< its release knows their messages
-    std::uint64_t returned_round = 0;  ///< see pool_requests::round
+    fair_share::ticket share = {};              ///< of the connections
+    bool has_pools = false;                     ///< its release knows their messages
+    std::optional<std::string> pool_user = {};  ///< set once it has called a pool
+    std::uint64_t returned_round = 0;           ///< see pool_requests::round
     std::map<std::uint64_t, std::shared_ptr<audit_entry>> pool_audits = {};
     bool is_backlogged = false;  ///< the pool router has been told so
   };
@@ -98,7 +99,7 @@ private:
   [[nodiscard]] status admit(client& c, const pool_request& call, request_guard& guard);
   /// Tells the pool router whether the client has too much to read, and repeats that while it has.
   void watch_backlog(std::uint64_t number);
-  void end_pool_calls(client& of) const;
+  void end_pool_calls(std::uint64_t number, client& of);
   /// Removes the calls that a rate limit or the audit log denies, and returns their refusals. `row` may be
   /// null.
   [[nodiscard]] group_replies admit(client& c, group_calls& calls, const shard_row& row);

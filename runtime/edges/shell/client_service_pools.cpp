@@ -10,6 +10,8 @@ namespace quorate {
 using namespace client_responses;
 
 status client_service::admit(client& c, const pool_request& call, request_guard& guard) {
+  if (has_verb(call.body, pool_verb::cancel))
+    return {};
   if (unfetched(c) > unfetched_bytes_max)
     return failure{errc::overloaded, "this client has not fetched its earlier responses"};
   auto is_admitted =
@@ -53,6 +55,7 @@ void client_service::on(pool_requests& msg) {
         refused.list.push_back({call.id, denied->code, false, false, payload{std::move(denied->message)}});
       return denied.has_value();
     });
+    c.pool_user = guard.who().name;
     enqueue(self_, router, setup_.own, pool_submission{guard.who(), std::move(msg)});
   }
   if (!refused.list.empty())
@@ -105,7 +108,13 @@ void client_service::watch_backlog(std::uint64_t number) {
     self_->run_delayed(std::chrono::milliseconds{10}, [this, number] { watch_backlog(number); });
 }
 
-void client_service::end_pool_calls(client& of) const {
+void client_service::end_pool_calls(std::uint64_t number, client& of) {
+  if (const auto router = setup_.links->own().find(lasting_role(role_kind::router)); router && of.pool_user) {
+    pool_submission gone{
+        {}, {.client = number, .has_left = true, .list = {{.body = pool_cancellation{false}.encode()}}}};
+    gone.who.name = *of.pool_user;
+    enqueue(self_, router, setup_.own, std::move(gone));
+  }
   for (auto& [id, entry] : std::exchange(of.pool_audits, {}))
     setup_.access->record_outcome(std::move(*entry), to_string(errc::unknown_outcome));
 }

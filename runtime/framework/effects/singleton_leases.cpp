@@ -10,10 +10,10 @@ namespace quorate {
 
 namespace {
 
-std::uint64_t take_lease_tokens(machine_state& rows, std::uint64_t floor) {
+std::uint64_t take_lease_tokens(machine_state& rows, std::uint64_t floor, std::uint64_t count) {
   const auto next = effect_rows::number_in(rows.get(effect_rows::next_token).value_or(""));
   const auto first = std::max(next, (floor / limits::lease_tokens + 1) * limits::lease_tokens);
-  rows.put(std::string{effect_rows::next_token}, ordered_key(first + limits::lease_tokens));
+  rows.put(std::string{effect_rows::next_token}, ordered_key(first + std::max(count, limits::lease_tokens)));
   return first;
 }
 
@@ -28,10 +28,14 @@ std::optional<lease_wire::Lease> changed_lease(const lease_wire::Request& reques
     const auto earlier_token = row.token();
     row = wanted;
     row.DiscardUnknownFields();
-    row.set_token(take_lease_tokens(rows, request.token_floor()));
+    row.set_token(take_lease_tokens(rows, request.token_floor(), wanted.tokens()));
     ENSURE(row.token() > earlier_token, "a lease's token is not above its predecessor's");
   } else if (row.node() == 0 || row.token() != wanted.token()) {
     return std::nullopt;
+  } else if (request.action() == lease_wire::Request::WANT) {
+    // With a new version, the lease of a dead holder would last longer.
+    row.set_wanted_by(row.wanted_by() != 0 ? row.wanted_by() : wanted.wanted_by());
+    return row;
   } else if (request.action() == lease_wire::Request::RELEASE) {
     row.clear_node();
     row.clear_boot();
@@ -90,8 +94,12 @@ lease_wire::Leases read_leases(const store_view& rows) {
 
 std::optional<std::uint64_t> raise_fence(machine_state& rows, std::string_view singleton,
                                          std::string_view actor, std::optional<std::string_view> key,
-                                         std::uint64_t token) {
-  auto row = fences_of(singleton).append(actor);
+                                         std::uint64_t token, std::optional<std::string_view> instance_key) {
+  auto row = fences_of(singleton);
+  // No actor's name begins with this sign.
+  if (instance_key)
+    row.append("#").append(std::to_string(instance_key->size())).append(":").append(*instance_key);
+  row.append(actor);
   if (key)
     row.append("/").append(*key);
   const auto fence = effect_rows::number_in(rows.get(row).value_or(""));

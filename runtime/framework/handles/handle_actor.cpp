@@ -118,6 +118,7 @@ private:
       call.done = callback_for({0, slot.value});
       call.pool_timeout = setup_.timeout;
       call.is_idempotent = operation->is_idempotent;
+      call.stop = setup_.stop;
     } else {
       pipeline_.add(sender, {slot, encoded.is_query, std::move(encoded.key), std::move(encoded.body),
                              deadline_, std::move(encoded.idempotency), encoded.linearizable});

@@ -6,6 +6,7 @@
 #include "runtime/framework/handles/handle_operation.hpp"
 
 #include <set>
+#include <stop_token>
 #include <string>
 #include <vector>
 
@@ -26,7 +27,8 @@ struct handle_setup {
   caf::type_id_t wait_type = caf::invalid_type_id;
   caf::actor (*spawn_wait)(const completed_request&, const actor_envelope&,
                            const std::string& keyspace) = nullptr;
-  bool calls_pool = false;  ///< the backend keeps such calls in order, so they skip the pipeline
+  bool calls_pool = false;    ///< the backend keeps such calls in order, so they skip the pipeline
+  std::stop_token stop = {};  ///< cancels such calls
 };
 
 /// Spawns an actor that encodes its messages, sends them through a request_pipeline and responds to each once.

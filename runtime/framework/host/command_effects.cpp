@@ -303,16 +303,35 @@ void command_effects::publish(const handler_call& by, outgoing_message event,
   events.append(std::move(stored));
 }
 
+void command_effects::check_fence_sender(std::string_view pool, std::string_view kind) const {
+  if (!is_pool_name(pool))
+    throw rejection{"A fence needs the name of a " + std::string{kind} + ", and " + quoted(pool) +
+                    " cannot be one."};
+  // A forged token would lock the instances out.
+  const auto own = std::string{pool_prefix}.append(pool);
+  if (cause_.who.is_checked && cause_.who.name != own && !cause_.who.name.starts_with(own + '/'))
+    throw rejection{"Only the " + std::string{kind} + " " + quoted(pool) + " may send this message."};
+}
+
+void command_effects::fence_key(const handler_call& by, std::string_view pool, std::string_view key,
+                                std::uint64_t token) {
+  if (rows_.level() < virtual_actors_level)
+    throw effect_refused{errc::not_spoken,
+                         "The fence of a key needs feature level 9; upgrade all nodes and raise the level."};
+  check_fence_sender(pool, "virtual actor");
+  if (key.size() > limits::virtual_key_bytes_max)
+    throw rejection{"The key of a fence is limited to " + std::to_string(limits::virtual_key_bytes_max) +
+                    " bytes."};
+  if (const auto fence = raise_fence(rows_, pool, by.actor, by.key, token, key))
+    throw rejection{"The token " + std::to_string(token) + " of the virtual actor " + quoted(pool) +
+                    " is stale: a later instance of its key has used " + std::to_string(*fence) + "."};
+}
+
 void command_effects::fence(const handler_call& by, std::string_view singleton, std::uint64_t token) {
   if (rows_.level() < pools_level)
     throw effect_refused{errc::not_spoken,
                          "A fence needs feature level 8; upgrade all nodes and raise the level."};
-  if (!is_pool_name(singleton))
-    throw rejection{"A fence needs the name of a singleton, and " + quoted(singleton) + " cannot be one."};
-  // A forged token would lock the singleton out.
-  const auto own = std::string{pool_prefix}.append(singleton);
-  if (cause_.who.is_checked && cause_.who.name != own && !cause_.who.name.starts_with(own + '/'))
-    throw rejection{"Only the singleton " + quoted(singleton) + " may send this message."};
+  check_fence_sender(singleton, "singleton");
   if (const auto fence = raise_fence(rows_, singleton, by.actor, by.key, token))
     throw rejection{"The token " + std::to_string(token) + " of the singleton " + quoted(singleton) +
                     " is stale: a later instance has used " + std::to_string(*fence) + "."};

@@ -68,6 +68,8 @@ public:
   void send(const handler_call& by, outgoing_message message) override;
   void publish(const handler_call& by, outgoing_message event) override;
   void fence(const handler_call& by, std::string_view singleton, std::uint64_t token) override;
+  void fence_key(const handler_call& by, std::string_view pool, std::string_view key,
+                 std::uint64_t token) override;
   void ask(const handler_call& by, const outgoing_message& question) override;
   [[nodiscard]] caller_info caller() override;
 
@@ -94,6 +96,8 @@ public:
   [[nodiscard]] std::string take_log_line() { return std::move(log_line_); }
 
 private:
+  /// Rejects a client other than the instances of this pool.
+  void check_fence_sender(std::string_view pool, std::string_view kind) const;
   [[nodiscard]] effect_wire::Letter address(const handler_call& by, outgoing_message message);
   [[nodiscard]] effect_tables& tables();
   [[nodiscard]] effect_wire::Address address_of(const handler_call& call) const;

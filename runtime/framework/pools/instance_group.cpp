@@ -20,7 +20,6 @@ constexpr duration instance_sound_after = std::chrono::seconds{10};
 constexpr std::uint32_t singleton_failures_max = 3;
 /// A node whose instances are all busy returns its queue after this long, and no sooner than after four usual calls.
 constexpr duration stall_time_min = std::chrono::milliseconds{250};
-constexpr std::size_t failure_text_bytes_max = 500;
 
 }  // namespace
 
@@ -80,7 +79,7 @@ void instance_group::ring(std::uint32_t index, time_point now) {
     one.pace = {};
     set_phase(index, phase::starting);
     set_alarm(index, now + pool_.options.handler_timeout);
-    effects_.starts.push_back({index, one.serial});
+    effects_.starts.push_back({{index, one.serial}, one.serial});
   }
 }
 
@@ -96,11 +95,10 @@ void instance_group::started(instance_id instance, time_point now) {
 
 void instance_group::vacate(std::uint32_t index, const std::string& why) {
   if (std::exchange(slots_[index].open, 0) > 0) {
-    const payload text{"the instance of " + quoted(pool_.name) + " " + why +
-                       "; the call may or may not have been executed"};
+    const auto error = interrupted_call(pool_.name, why);
     std::erase_if(open_, [&](const auto& call) {
       if (call.second.index == index)
-        effects_.results.push_back({call.first, call_fate::finished, errc::unknown_outcome, text});
+        effects_.fail(call.first, error);
       return call.second.index == index;
     });
   }
@@ -126,8 +124,8 @@ void instance_group::count_failure(std::uint32_t index, const std::string& why, 
               now + std::min(restart_pause_min * (1 << std::min(in_a_row - 1, 8U)), restart_pause_max));
 }
 
-void instance_group::exited(instance_id instance, const std::string& why, time_point now,
-                            const std::string& detail) {
+void instance_group::exited(instance_id instance, const std::string& why, const std::string& detail,
+                            time_point now) {
   const auto* one = current(instance);
   if (one == nullptr) {
     ENSURE(killed_.erase(instance) == 1, "an instance has exited twice");
@@ -180,9 +178,17 @@ void instance_group::check_end(time_point now) {
 
 // --- calls ---------------------------------------------------------------------------------------
 
-void instance_group::add(std::uint64_t call, time_point deadline, time_point now) {
-  queue_.push_back({call, now, deadline});
-  expire_at_ = std::min(expire_at_, deadline);
+void instance_group::add(const arrival& call, time_point now) {
+  queue_.push_back({call.call, now, call.deadline});
+  expire_at_ = std::min(expire_at_, call.deadline);
+}
+
+void instance_group::cancel(std::uint64_t call) {
+  const auto found = std::ranges::lower_bound(queue_, call, {}, &queued_call::id);
+  if (found == queue_.end() || found->id != call)
+    return;
+  queue_.erase(found);
+  effects_.fail(call, cancelled_call());
 }
 
 void instance_group::refuse_queued() {
@@ -198,12 +204,7 @@ void instance_group::expire_queued(time_point now) {
       expire_at_ = std::min(expire_at_, call.deadline);
       return false;
     }
-    const auto is_busy = counts_.running > 0;
-    effects_.results.push_back(
-        {call.id, call_fate::finished, is_busy ? errc::overloaded : errc::no_instance,
-         payload{(is_busy ? "the instances of " + quoted(pool_.name) + " were busy until the deadline"
-                          : "no instance of " + quoted(pool_.name) + " had started by the deadline") +
-                 "; the call was not executed"}});
+    effects_.fail(call.id, expired_call(pool_.name, counts_.running > 0));
     return true;
   });
 }
@@ -212,8 +213,7 @@ void instance_group::deliver(time_point now) {
   while (!queue_.empty() && !offered_.empty()) {
     const auto call = queue_.front();
     if (is_too_late(now - call.arrived, call.deadline - now, handler_time_)) {
-      effects_.results.push_back(
-          {call.id, call_fate::finished, errc::overloaded, payload{too_late_text(pool_.name)}});
+      effects_.fail(call.id, {errc::overloaded, too_late_text(pool_.name)});
       queue_.pop_front();
       continue;
     }
@@ -275,7 +275,7 @@ void instance_group::finished(std::uint64_t call, errc code, payload body, time_
   const auto index = entry.mapped().index;
   --slots_[index].open;
   progressed_at_ = now;
-  if (code != errc::unknown_outcome) {
+  if (code == errc::ok || code == errc::precondition_failed) {
     slots_[index].failures_in_a_row = counts_.failures_in_a_row = 0;
     handler_time_ = recent_average(handler_time_, now - start_of(entry.mapped()));
   }

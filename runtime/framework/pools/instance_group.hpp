@@ -3,8 +3,8 @@
 // Internal header: it may change in any release.
 #pragma once
 
+#include "runtime/framework/pools/instance_set.hpp"
 #include "runtime/framework/pools/node_pace.hpp"
-#include "runtime/framework/pools/pool_setup.hpp"
 
 #include <deque>
 #include <map>
@@ -13,65 +13,30 @@
 
 namespace quorate {
 
-/// Queues calls, spreads them over the instances, and replaces instances that fail. It knows no actor and no clock; all times
-/// are those of pool_setup::lease_clock.
-/// Invariants: each call gets one result, and is delivered at most once, in the order of `add`. A call that is refused was
-/// not delivered. Once the lease has run out, no call is delivered and no response is returned.
+/// Queues calls, spreads them over the instances, and replaces instances that fail.
 ///
-/// A deadline cannot be checked in an instance's mailbox. So the mailbox gets only as many calls as the instance usually reads in
-/// `node_pace::horizon`, and a response or a probe shows how far it has read.
-class instance_group {
+/// A call in an instance's mailbox cannot go elsewhere, or end, before the instance gets to it. So the mailbox gets only as many
+/// calls as the instance usually reads in `node_pace::horizon`, and a response or a probe shows how far it has read.
+class instance_group final : public instance_set {
 public:
-  /// Identifies one start of an instance.
-  struct instance_id {
-    std::uint32_t index = 0;
-    std::uint64_t serial =
-        0;  ///< counts the group's starts from 0; a singleton's token is the term plus this
-    friend auto operator<=>(const instance_id&, const instance_id&) = default;
-  };
-  struct delivery {
-    instance_id instance;
-    std::uint64_t call = 0;
-  };
-  struct ending {
-    instance_id instance;
-    bool is_forced = false;  ///< it is no longer valid, and is to be killed; otherwise it is asked to exit
-  };
-  /// A message that follows the instance's calls so far. Once the instance gets to it, call `probed`.
-  struct probe {
-    instance_id instance;
-    std::uint64_t position = 0;
-  };
-  /// Endings come first, so that an instance is invalid before its successor starts.
-  struct effects {
-    std::vector<ending> endings;
-    std::vector<instance_id> starts;
-    std::vector<delivery> deliveries;
-    std::vector<probe> probes;
-    std::vector<channel_result> results;  ///< their numbers are the calls' IDs
-  };
-
   /// `pool` outlives the group.
   instance_group(const known_pool& pool, time_point valid_until, time_point now);
 
-  /// \pre IDs ascend
-  void add(std::uint64_t call, time_point deadline, time_point now);
-  void started(instance_id instance, time_point now);
-  void probed(const probe& sent, time_point now);
-  /// Ignores a call that has its result already.
-  void finished(std::uint64_t call, errc code, payload body, time_point now);
-  /// Called once for each start. `detail` may quote a user's call, so the callers of the open ones get only `why`.
-  void exited(instance_id instance, const std::string& why, time_point now, const std::string& detail = {});
-  void set_valid_until(time_point valid_until) { valid_until_ = valid_until; }
-  /// Refuses queued and later calls, lets open ones finish within the pool's `drain`, and then ends the instances.
-  void stop(time_point now);
+  void add(const arrival& call, time_point now) override;
+  void cancel(std::uint64_t call) override;
+  void started(instance_id instance, time_point now) override;
+  void probed(const probe& sent, time_point now) override;
+  void finished(std::uint64_t call, errc code, payload body, time_point now) override;
+  void exited(instance_id instance, const std::string& why, const std::string& detail,
+              time_point now) override;
+  void set_valid_until(time_point valid_until) override { valid_until_ = valid_until; }
+  void stop(time_point now) override;
 
-  [[nodiscard]] effects take(time_point now);
-  /// When `take` has to be called again.
-  [[nodiscard]] time_point due() const;
-  [[nodiscard]] const instance_counts& counts() const { return counts_; }
+  [[nodiscard]] effects take(time_point now) override;
+  [[nodiscard]] time_point due() const override;
+  [[nodiscard]] const instance_counts& counts() const override { return counts_; }
 
-  void verify() const;
+  void verify() const override;
 
 private:
   enum class phase : std::uint8_t { absent, starting, running, exiting };

@@ -18,6 +18,13 @@ void pool_channel::send(sent_call sent) {
 void pool_channel::transmit(std::uint64_t number, sent_call& sent, time_point now) {
   // A poll of this turn leaves in the same message.
   sent.polls_before = polls_;
+  if (sent.call.is_cancelled)
+    return pending_.list.push_back({number,
+                                    sent.lease,
+                                    sent.round,
+                                    0,
+                                    {},
+                                    payload{std::string(1, static_cast<char>(pool_verb::cancel))}});
   pending_.list.push_back({number, sent.lease, sent.round, onward_timeout_ms(sent.call.deadline - now),
                            sent.call.user, sent.call.body});
 }
@@ -65,9 +72,9 @@ bool pool_channel::hear(const channel_results& msg, time_point now) {
   received_ = std::max(received_, msg.next);
   if (msg.poll != 0) {
     const auto lost_below = horizon_.advance(*setup_.account, node_, msg.poll);
-    for (auto call = open_.lower_bound(received_); call != open_.end(); ++call)
-      if (call->second.polls_before < lost_below)
-        transmit(call->first, call->second, now);
+    for (auto& [number, sent] : open_)
+      if ((number >= received_ || sent.call.is_cancelled) && sent.polls_before < lost_below)
+        transmit(number, sent, now);
   }
   if (msg.status.empty())
     return false;
@@ -89,6 +96,12 @@ std::optional<sent_call> pool_channel::settle(const channel_result& result) {
   settled_bytes_ += channel_entry_bytes + result.body.size();
   const auto found = open_.find(result.number);
   return found == open_.end() ? std::nullopt : std::optional{close(found)};
+}
+
+void pool_channel::cancel_if(const std::function<bool(const routed_call&)>& selected, time_point now) {
+  for (auto& [number, sent] : open_)
+    if (selected(sent.call) && !std::exchange(sent.call.is_cancelled, true))
+      transmit(number, sent, now);
 }
 
 std::vector<sent_call> pool_channel::abandon_if(const std::function<bool(const sent_call&)>& selected) {

@@ -27,10 +27,13 @@ struct routed_call {
   std::string user;
   payload body;
   bool is_idempotent = false;
-  bool may_have_run = false;          ///< at a node that has failed since
+  bool may_have_run = false;  ///< at a node that has failed since
+  bool is_cancelled = false;
+  node_id addressee = {};             ///< of a part of a broadcast, which has the broadcast's `sequence`
   std::vector<node_id> lacking = {};  ///< nodes whose programs lack its message, or cannot decode it
-  payload undecodable = {};           ///< the error of such a node, if it has the message
+  std::shared_ptr<const std::string> undecodable = {};  ///< the error of such a node, if it has the message
 
+  [[nodiscard]] bool is_part_of_broadcast() const { return addressee != node_id{}; }
   [[nodiscard]] std::size_t bytes() const { return channel_entry_bytes + user.size() + body.size(); }
 };
 
@@ -64,6 +67,8 @@ public:
   bool hear(const channel_results& msg, time_point now);
   /// Returns the call of a result, unless it is no longer open.
   [[nodiscard]] std::optional<sent_call> settle(const channel_result& result);
+  /// Tells the node until these calls have their results.
+  void cancel_if(const std::function<bool(const routed_call&)>& selected, time_point now);
   /// Gives up on these calls. The node may still run them.
   [[nodiscard]] std::vector<sent_call> abandon_if(const std::function<bool(const sent_call&)>& selected);
 

@@ -3,6 +3,7 @@
 
 #include "actors/ensure.hpp"
 #include "actors/wording.hpp"
+#include "runtime/framework/pools/broadcast_table.hpp"
 #include "runtime/framework/replicated/actor_request.hpp"
 
 #include <algorithm>
@@ -21,8 +22,15 @@ constexpr duration silent_node_awaited_for = std::chrono::seconds{1};
 
 }  // namespace
 
-pool_queue::pool_queue(std::string name, const known_pool* own, const pool_setup& shared)
-    : name_(std::move(name)), own_(own), shared_(shared) {
+pool_queue::pool_queue(std::string name, const known_pool* own, const pool_setup& shared,
+                       std::optional<std::size_t> partition)
+    : name_(std::move(name)), partition_(partition),
+      status_name_(partition ? partition_name(name_, *partition) : name_),
+      cancels_abandoned_(own != nullptr && own->options.cancel_abandoned), own_(own), shared_(shared) {
+  if (partition) {
+    is_singleton_ = true;
+    return;
+  }
   if (own != nullptr)
     is_singleton_ = own->is_singleton;
   if (own != nullptr && own->policy.make)
@@ -61,7 +69,7 @@ bool pool_queue::is_reported(time_point now,
                              const std::function<bool(const pool_wire::Pool&)>& matches) const {
   return std::ranges::any_of(listed_, [&](node_id node) {
     const auto& channel = *targets_.at(node).channel;
-    const auto* status = channel.status_of(name_);
+    const auto* status = channel.status_of(status_name_);
     return status != nullptr && channel.is_responsive(now) && !channel.is_draining() && matches(*status);
   });
 }
@@ -94,15 +102,17 @@ void pool_queue::refresh(node_id node, time_point now) {
   if (found == targets_.end())
     return;
   auto& one = found->second;
-  const auto* status = one.channel->status_of(name_);
+  const auto* status = one.channel->status_of(status_name_);
   // While this node stops, a pool that only it has still serves its other pools.
   const auto is_serving =
       one.is_listed && one.channel->is_responsive(now) && (!one.channel->is_draining() || one.known.self);
-  if (status != nullptr && (!is_singleton_ || !policy_ || (is_serving && !one.channel->is_draining())))
+  if (status != nullptr && !partition_ &&
+      (!is_singleton_ || !policy_ || (is_serving && !one.channel->is_draining())))
     follow(*status, now);
   if (status != nullptr && status->singleton() != is_singleton_)
     status = nullptr;
   if (status != nullptr) {
+    cancels_abandoned_ = status->cancels_abandoned();
     one.stall = status->stall();
     one.lease = status->lease();
     one.capacity = std::uint64_t{std::max(status->running(), 1U)} * status->concurrency();
@@ -165,6 +175,10 @@ void pool_queue::add(routed_call call) {
     ++held_count_;
     return held->second.push_back(std::move(call));
   }
+  if (call.is_part_of_broadcast()) {
+    ++addressed_count_;
+    return addressed_[call.addressee].push_back(std::move(call));
+  }
   if (is_singleton_ == true)
     call.lacking.clear();
   if (!call.lacking.empty())
@@ -222,6 +236,8 @@ pool_queue::remove_waiting_if(const std::function<bool(const routed_call&)>& sel
   remove_from(stranded_);
   for (auto& [client, calls] : held_)
     held_count_ -= remove_from(calls);
+  for (auto& [node, calls] : addressed_)
+    addressed_count_ -= remove_from(calls);
   for (auto& [node, one] : targets_)
     parked_ -= remove_from(one.parked);
   return removed;
@@ -254,6 +270,8 @@ void pool_queue::send_first(std::deque<routed_call>& from, target& to, time_poin
 }
 
 std::vector<std::pair<routed_call, failure>> pool_queue::dispatch(time_point now, prng& random) {
+  if (addressed_count_ > 0)
+    dispatch_addressed(now);
   if (is_singleton_.value_or(false)) {
     dispatch_in_order(now);
   } else if (waiting_calls() > 0) {
@@ -271,6 +289,29 @@ void pool_queue::dispatch_in_order(time_point now) {
       send_first(waiting_, one, now);
 }
 
+void pool_queue::dispatch_addressed(time_point now) {
+  for (auto& [node, calls] : addressed_) {
+    const auto found = targets_.find(node);
+    const auto is_ready = found != targets_.end() && found->second.is_ready;
+    for (; !calls.empty(); --addressed_count_) {
+      if (is_singleton_ == false && is_ready && has_room(found->second, calls.front(), now)) {
+        send_first(calls, found->second, now);
+        continue;
+      }
+      // A broadcast does not wait for a node that is down.
+      if (is_singleton_ != true && (is_ready || now < calls.front().arrived + silent_node_awaited_for))
+        break;
+      rejected_.emplace_back(
+          std::move(calls.front()),
+          is_singleton_ == true
+              ? no_broadcast_to(name_)
+              : failure{errc::no_instance, "this node is unreachable, or has no running instance of " +
+                                               quoted(name_) + "; the call was not executed"});
+      calls.pop_front();
+    }
+  }
+}
+
 void pool_queue::dispatch_unsupported(time_point now) {
   while (!unsupported_.empty()) {
     auto& call = unsupported_.front();
@@ -284,14 +325,13 @@ void pool_queue::dispatch_unsupported(time_point now) {
     if (has_ready_node(call.lacking))
       return;
     // A call that cannot be decoded is more likely wrong than new, so it does not wait for a node that is down.
-    if ((call.undecodable.empty() || may_hear_more(now)) && std::ranges::any_of(listed_, may_have_it)) {
+    if ((!call.undecodable || may_hear_more(now)) && std::ranges::any_of(listed_, may_have_it)) {
       stranded_.push_back(std::move(call));
     } else {
       const auto message = parse_envelope(call.body.view().substr(1)).value_or(actor_envelope{}).message_name;
-      failure why{errc::invalid_command,
-                  call.undecodable.empty()
-                      ? "No node of the pool " + quoted(name_) + " has the message " + quoted(message) + "."
-                      : std::string{call.undecodable.view()}};
+      failure why{errc::invalid_command, !call.undecodable ? "No node of the pool " + quoted(name_) +
+                                                                 " has the message " + quoted(message) + "."
+                                                           : *call.undecodable};
       rejected_.emplace_back(std::move(call), std::move(why));
     }
     unsupported_.pop_front();
@@ -396,10 +436,11 @@ void pool_queue::close(node_id node, const sent_call& sent, const channel_result
     if (is_singleton_ == true && sent.round == round_)
       begin_round();
   }
-  if (result != nullptr && result->fate != call_fate::finished)
+  if (result != nullptr && (result->fate != call_fate::finished || result->code == errc::cancelled))
     return;
   one.known.latency = recent_average(one.known.latency, now - sent.sent_at);
-  const auto has_failed = result == nullptr || result->code == errc::unknown_outcome;
+  const auto has_failed =
+      result == nullptr || (result->code == errc::unknown_outcome && !sent.call.is_cancelled);
   one.known.failures = recent_average(one.known.failures, has_failed ? 1.0 : 0.0);
   if (has_failed) {
     one.breaker.count_failure(std::ranges::none_of(

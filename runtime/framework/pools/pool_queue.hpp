@@ -16,11 +16,12 @@ namespace quorate {
 
 /// Calls wait here until a node has room, so that a node that is quick or new gets work at once.
 /// Invariants: waiting calls are in the order of their arrival. A singleton gets no call while one of an earlier round is
-/// open; a refusal and a later lease each begin a round.
+/// open; a refusal and a later lease each begin a round. A partition of virtual actors counts as a singleton.
 class pool_queue {
 public:
   /// `own` is null if neither this node's program nor its config file has the pool. Both arguments outlive the queue.
-  pool_queue(std::string name, const known_pool* own, const pool_setup& shared);
+  pool_queue(std::string name, const known_pool* own, const pool_setup& shared,
+             std::optional<std::size_t> partition = {});
 
   /// The nodes that are to run the pool. The channels outlive the queue.
   void set_nodes(const std::map<node_id, pool_channel*>& nodes, node_id self, time_point now);
@@ -47,6 +48,10 @@ public:
   [[nodiscard]] time_point due(time_point now) const;
 
   [[nodiscard]] const std::string& name() const { return name_; }
+  [[nodiscard]] std::optional<std::size_t> partition() const { return partition_; }
+  /// See known_pool::listed_name.
+  [[nodiscard]] std::string listed_name() const { return partition_ ? name_ + partition_mark : name_; }
+  [[nodiscard]] bool cancels_abandoned() const { return cancels_abandoned_; }
   [[nodiscard]] bool is_known() const { return own_ != nullptr || !listed_.empty(); }
   [[nodiscard]] std::optional<bool> is_singleton() const { return is_singleton_; }
   [[nodiscard]] const std::string& policy_name() const { return policy_name_; }
@@ -57,7 +62,8 @@ public:
   [[nodiscard]] bool has_running_instance(time_point now) const;
   [[nodiscard]] bool is_replaced(const sent_call& sent) const { return sent.lease < lease_; }
   [[nodiscard]] std::size_t waiting_calls() const {
-    return waiting_.size() + unsupported_.size() + stranded_.size() + parked_ + held_count_;
+    return waiting_.size() + unsupported_.size() + stranded_.size() + parked_ + held_count_ +
+           addressed_count_;
   }
   [[nodiscard]] std::size_t open_calls() const { return open_; }
 
@@ -106,6 +112,7 @@ private:
   /// Rejects the call instead if it `is_too_late`.
   void send_first(std::deque<routed_call>& from, target& to, time_point now);
   void dispatch_in_order(time_point now);
+  void dispatch_addressed(time_point now);
   void dispatch_unsupported(time_point now);
   void dispatch_by_policy(time_point now, prng& random);
   /// Makes the nodes that may get the first call the policy's choice.
@@ -114,6 +121,9 @@ private:
   [[nodiscard]] bool awaits_statuses(time_point now) const;
 
   std::string name_;
+  std::optional<std::size_t> partition_;
+  std::string status_name_;
+  bool cancels_abandoned_ = false;
   const known_pool* own_;
   const pool_setup& shared_;
   std::optional<bool> is_singleton_;
@@ -124,6 +134,8 @@ private:
   std::deque<routed_call> stranded_;                       ///< the same, while no other node is ready
   std::map<std::uint64_t, std::deque<routed_call>> held_;  ///< by client
   std::size_t held_count_ = 0;
+  std::map<node_id, std::deque<routed_call>> addressed_;  ///< parts of broadcasts
+  std::size_t addressed_count_ = 0;
   std::uint64_t responses_ = 0;
   std::vector<std::pair<routed_call, failure>> rejected_;  ///< of one `dispatch`
   std::size_t parked_ = 0;

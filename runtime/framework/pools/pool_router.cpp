@@ -12,8 +12,6 @@ namespace quorate {
 namespace {
 
 constexpr timer_tag pool_router_alarm{1};
-/// Calls that may have run at a node are given up after this much silence.
-constexpr duration node_given_up_after = std::chrono::seconds{10};
 /// A node that stops, or misses other nodes, returns the calls that have had no instance for this long.
 constexpr duration unserved_for_max = std::chrono::milliseconds{400};
 constexpr duration survey_time_max = std::chrono::milliseconds{500};
@@ -42,10 +40,7 @@ pool_result result_with(errc code, payload body) {
 
 }  // namespace
 
-pool_router::pool_router(pool_role_setup setup) : setup_(std::move(setup)) {
-  for (const auto& own : setup_.shared->pools)
-    pools_.try_emplace(own.name, own.name, &own, *setup_.shared);
-}
+pool_router::pool_router(pool_role_setup setup) : setup_(std::move(setup)) {}
 
 // send_now, everywhere in this role: it saves nothing.
 
@@ -60,7 +55,10 @@ void pool_router::on(node_id, const admitted_calls& msg, out& o) {
     poll_at_ = std::min(poll_at_, o.now() + pool_poll_interval);
   }
   for (const auto& request : msg.calls.list)
-    admit(msg, request, o.now());
+    if (has_verb(request.body, pool_verb::cancel))
+      cancel(msg, pool_cancellation::parse(request.body), o.now());
+    else
+      admit(msg, request, o.now());
   finish_turn(o);
 }
 
@@ -72,12 +70,12 @@ void pool_router::admit(const admitted_calls& msg, const pool_request& request, 
     return refuse(call, refusal->second);
   const auto envelope = parse_envelope(request.body.view().substr(1));
   ENSURE(envelope, "a malformed call was admitted");
-  const auto found = pools_.find(envelope->actor);
-  if (found == pools_.end() || !found->second.is_known())
-    return refuse(call,
-                  {errc::invalid_command, "This cluster has no pool or singleton " + quoted(envelope->actor) +
-                                              ". Check the name, and that a node's program has it."});
-  call.pool = &found->second;
+  const auto is_broadcast = has_verb(request.body, pool_verb::broadcast);
+  const auto found =
+      directory_.find(*envelope, is_broadcast, view_ ? view_->record->level() : virtual_actors_level);
+  if (const auto* unknown = std::get_if<failure>(&found))
+    return refuse(call, *unknown);
+  call.pool = std::get<pool_queue*>(found);
   if (stage_ > (msg.calls.stays ? stage::draining : stage::serving))
     return refuse(call, node_is_stopping());
   if (is_round_returned(call))
@@ -86,11 +84,44 @@ void pool_router::admit(const admitted_calls& msg, const pool_request& request, 
     ++call.pool->figures.results[full->code];
     return refuse(call, *full);
   }
+  if (is_broadcast)
+    broadcast(std::move(call), now);
+  else
+    enqueue(std::move(call), now);
+}
+
+void pool_router::enqueue(routed_call call, time_point now) {
   ++calls_;
   bytes_ += call.bytes();
   expire_at_ = std::min(expire_at_, call.deadline);
-  use(found->second, now);
-  found->second.add(std::move(call));
+  auto& pool = *call.pool;
+  use(pool, now);
+  pool.add(std::move(call));
+}
+
+void pool_router::broadcast(routed_call call, time_point now) {
+  if (call.pool->nodes().empty())
+    return refuse(call, {errc::no_instance,
+                         "no node runs " + quoted(call.pool->name()) + "; the call was not executed"});
+  const auto known = nodes_in(*view_->record);
+  std::map<node_id, std::string> names;
+  for (const auto node : call.pool->nodes())
+    names[node] = known.at(node)->name();
+  for (auto& part : broadcasts_.begin(std::move(call), names))
+    enqueue(std::move(part), now);
+}
+
+void pool_router::cancel(const admitted_calls& msg, const pool_cancellation& cancelled, time_point now) {
+  const auto is_meant = [&](const routed_call& call) {
+    return call.client == msg.calls.client &&
+           (cancelled.ids.empty() || std::ranges::binary_search(cancelled.ids, call.id)) &&
+           call.user == msg.user && (cancelled.is_explicit || call.pool->cancels_abandoned());
+  };
+  for (auto& [name, pool] : pools_)
+    for (const auto& call : pool.remove_waiting_if(is_meant))
+      fail(call, cancelled_call(), now);
+  for (auto& [node, channel] : channels_)
+    channel.cancel_if(is_meant, now);
 }
 
 status pool_router::check_room(const routed_call& call) const {
@@ -135,10 +166,11 @@ void pool_router::settle(node_id node, sent_call sent, const channel_result& res
   if (result.fate == call_fate::refused)
     return requeue(std::move(call), now);
   // With invalid_command, no handler has run. Another node's program may have the message, or other fields.
-  if (result.code == errc::invalid_command && call.pool->is_singleton() == false) {
+  if (result.code == errc::invalid_command && call.pool->is_singleton() == false &&
+      !call.is_part_of_broadcast()) {
     call.lacking.push_back(node);
     if (result.fate == call_fate::finished)
-      call.undecodable = result.body;
+      call.undecodable = std::make_shared<const std::string>(result.body.view());
     return requeue(std::move(call), now);
   }
   if (result.code == errc::ok || result.code == errc::precondition_failed ||
@@ -164,6 +196,8 @@ void pool_router::lose(node_id node, sent_call sent, std::string_view why, time_
 }
 
 void pool_router::requeue(routed_call call, time_point now) {
+  if (call.is_cancelled)
+    return fail(call, cancelled_call(), now);
   if (is_round_returned(call))
     return fail(call, round_was_returned(), now);
   call.pool->add(std::move(call));
@@ -197,6 +231,11 @@ void pool_router::refuse(const routed_call& call, const failure& why) {
 }
 
 void pool_router::respond(const routed_call& call, pool_result result) {
+  if (call.is_part_of_broadcast()) {
+    if (auto ended = broadcasts_.add_result(call, result))
+      respond(ended->call, result_with(errc::ok, std::move(ended->response)));
+    return;
+  }
   if (call.client == 0)
     return replies_.list.push_back({token{call.id}, result.code, std::move(result.body)});
   result.id = call.id;
@@ -207,6 +246,7 @@ void pool_router::respond(const routed_call& call, pool_result result) {
     result.is_returned = false;
   if (result.is_returned) {
     auto& caller = clients_[call.client];
+    has_returned_call_ = has_returned_call_ || call.client_round > caller.returned_round;
     caller.returned_round = std::max(caller.returned_round, call.client_round);
   }
   results_[call.client].list.push_back(std::move(result));
@@ -225,12 +265,13 @@ void pool_router::on(node_id, const pool_router_view& msg, out& o) {
     return;
   auto advertised = advertised_pools(*view_->record);
   for (const auto& [name, nodes] : advertised)
-    pools_.try_emplace(name, name, nullptr, *setup_.shared);
+    directory_.add(name);
   for (auto& [name, pool] : pools_) {
     std::map<node_id, pool_channel*> nodes;
-    for (const auto node : advertised[name])
+    const auto& listed = advertised[pool.listed_name()];
+    for (const auto node : listed)
       nodes[node] = &channels_.try_emplace(node, node, setup_).first->second;
-    if (pool.is_in_use(o.now()) && pool.nodes() != advertised[name])
+    if (pool.is_in_use(o.now()) && pool.nodes() != listed)
       poll_at_ = o.now();
     pool.set_nodes(nodes, setup_.self, o.now());
   }
@@ -324,7 +365,8 @@ void pool_router::abandon_silent(time_point now) {
   for (auto& [node, channel] : channels_) {
     if (channel.is_responsive(now))
       continue;
-    const auto is_given_up = now - channel.heard_at() >= std::max(node_given_up_after, setup_.suspect_after);
+    const auto is_given_up =
+        now - channel.heard_at() >= std::max(channel_given_up_after, setup_.suspect_after);
     const auto is_lost = [&](const sent_call& sent) {
       return is_given_up || (sent.call.is_idempotent && !sent.call.may_have_run) ||
              sent.call.pool->is_replaced(sent);
@@ -358,13 +400,18 @@ void pool_router::return_unreachable(pool_queue& pool, time_point now) {
     return caller != clients_.end() && !caller->second.stays && !call.may_have_run &&
            now - call.arrived >= unserved_for_max;
   };
-  const auto hand_back = [&](const std::function<bool(const routed_call&)>& selected) {
-    for (const auto& call : pool.remove_waiting_if(selected))
-      finish(call, {0, errc::no_instance, true, false, payload{no_reachable_instance(pool).message}}, now);
+  for (const auto& call : pool.remove_waiting_if(may_move_on))
+    finish(call, {0, errc::no_instance, true, false, payload{no_reachable_instance(pool).message}}, now);
+}
+
+void pool_router::return_rest_of_rounds(time_point now) {
+  const auto is_returned = [this](const routed_call& call) {
+    return !call.may_have_run && !call.is_part_of_broadcast() && is_round_returned(call);
   };
-  hand_back(may_move_on);
-  // No call may overtake a returned one of its round.
-  hand_back([this](const routed_call& call) { return !call.may_have_run && is_round_returned(call); });
+  for (auto& [name, pool] : pools_)
+    for (const auto& call : pool.remove_waiting_if(is_returned))
+      fail(call, round_was_returned(), now);
+  has_returned_call_ = false;
 }
 
 void pool_router::expire(time_point now) {
@@ -378,7 +425,7 @@ void pool_router::expire(time_point now) {
     for (const auto& call : pool.remove_waiting_if(is_late))
       fail(call,
            pool.has_ready_node(call.lacking)
-               ? failure{errc::overloaded, "all instances of " + quoted(name) +
+               ? failure{errc::overloaded, "all instances of " + quoted(pool.name()) +
                                                " were busy until the deadline; the call was not executed"}
                : no_reachable_instance(pool),
            now);
@@ -391,11 +438,16 @@ void pool_router::expire(time_point now) {
 void pool_router::show_figures(time_point now) {
   std::map<std::string, routed_pool_figures> all;
   for (const auto& [name, pool] : pools_) {
-    auto& figures = all[name] = pool.figures;
-    figures.waiting = pool.waiting_calls();
-    figures.open = pool.open_calls();
-    figures.runs_nowhere = pool.watched_since && now - *pool.watched_since >= setup_.suspect_after &&
-                           !pool.has_running_instance(now);
+    auto& sum = all[pool.name()];
+    sum.waiting += pool.waiting_calls();
+    sum.open += pool.open_calls();
+    sum.repeats += pool.figures.repeats;
+    sum.time += pool.figures.time;
+    for (const auto& [code, count] : pool.figures.results)
+      sum.results[code] += count;
+    sum.runs_nowhere =
+        sum.runs_nowhere || (pool.watched_since && now - *pool.watched_since >= setup_.suspect_after &&
+                             !pool.has_running_instance(now));
   }
   setup_.shared->show_routed(std::move(all));
 }
@@ -406,8 +458,12 @@ void pool_router::finish_turn(out& o) {
     expire(now);
   if (now >= poll_at_)
     poll(now);
+  if (has_returned_call_)
+    return_rest_of_rounds(now);
   auto due = std::min(expire_at_, poll_at_);
   for (auto& [name, pool] : pools_) {
+    if (pool.waiting_calls() == 0)
+      continue;
     for (const auto& [call, why] : pool.dispatch(now, o.prng()))
       fail(call, why, now);
     due = std::min(due, pool.due(now));
@@ -421,6 +477,9 @@ void pool_router::finish_turn(out& o) {
 
   for (auto& [number, results] : std::exchange(results_, {})) {
     results.client = number;
+    // The node must not stop before these have arrived.
+    if (const auto caller = clients_.find(number); caller != clients_.end() && stage_ != stage::serving)
+      caller->second.heard_at = now;
     o.send_now(setup_.self, std::move(results));
   }
   if (!replies_.list.empty())

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "actors/role.hpp"
+#include "runtime/framework/pools/broadcast_table.hpp"
 #include "runtime/framework/pools/pool_survey.hpp"
 #include "runtime/messages/pool_messages.hpp"
 #include "runtime/shards/pool_views.hpp"
@@ -56,6 +57,9 @@ private:
   };
 
   void admit(const admitted_calls& msg, const pool_request& request, time_point now);
+  void enqueue(routed_call call, time_point now);
+  void broadcast(routed_call call, time_point now);
+  void cancel(const admitted_calls& msg, const pool_cancellation& cancelled, time_point now);
   [[nodiscard]] status check_room(const routed_call& call) const;
   void use(pool_queue& pool, time_point now);
   void settle(node_id node, sent_call sent, const channel_result& result, time_point now);
@@ -76,6 +80,8 @@ private:
   void return_unserved(pool_queue& pool, time_point now);
   /// Returns the calls of clients that have another node, which may reach the instances.
   void return_unreachable(pool_queue& pool, time_point now);
+  /// No waiting call, of any pool, may overtake one of its round that is returned later.
+  void return_rest_of_rounds(time_point now);
   void expire(time_point now);
   void answer_surveys(time_point now);
   void show_figures(time_point now);
@@ -85,7 +91,9 @@ private:
   pool_role_setup setup_;
   shared_view view_;        ///< null until the first arrives
   pool_channels channels_;  ///< never erased, because their numbers must go on
-  pool_queues pools_;       ///< likewise their rounds
+  pool_directory directory_{*setup_.shared};
+  pool_queues& pools_ = directory_.queues;
+  broadcast_table broadcasts_;
   std::map<std::uint64_t, client> clients_;
   std::vector<survey> surveys_;
   stage stage_ = stage::serving;
@@ -98,6 +106,7 @@ private:
   time_point alarm_ = time_point::max();
 
   std::map<std::uint64_t, pool_results> results_;  ///< of this turn, by client
+  bool has_returned_call_ = false;                 ///< of a new round
   client_replies replies_;                         ///< of this turn, for gateways
 };
 

@@ -4,10 +4,10 @@
 #pragma once
 
 #include "actors/role.hpp"
+#include "runtime/framework/pools/hosted_pool.hpp"
 #include "runtime/framework/pools/lease_keeper.hpp"
 #include "runtime/framework/pools/router_session.hpp"
 #include "runtime/messages/pool_messages.hpp"
-#include "runtime/messages/pools.pb.h"
 #include "runtime/shards/pool_views.hpp"
 
 #include <unordered_map>
@@ -15,8 +15,8 @@
 namespace quorate {
 
 /// Decides when a pool's instances run, and passes calls to the supervisor, which runs them in the program's actor system.
-/// Invariants: a call is passed on at most once, and never after a refusal. A singleton's call is passed on only under the lease that
-/// it names. A lease is released only after its instances have exited or failed, or after it has run out.
+/// Invariants: a call is passed on at most once, and never after a refusal. A call of a singleton or of a key is passed on only
+/// under the lease that it names, and that the key belongs to. A lease is released only after its instances have exited or failed, or after it has run out.
 /// Durability: it saves nothing. It ignores calls for its earlier boots.
 class pool_service {
 public:
@@ -39,28 +39,6 @@ public:
   void verify() const;
 
 private:
-  struct hosted_pool {
-    std::size_t index = 0;  ///< in pool_setup::pools
-    const known_pool* known = nullptr;
-    std::uint64_t term = 0;  ///< 0: no instance runs
-    bool is_open = false;
-    instance_counts counts = {};  ///< of the last term
-    std::uint32_t load = 0;
-    std::uint64_t completed = 0;
-    std::uint64_t earlier_failures = 0;
-    std::uint64_t terms = 0;
-    std::size_t bytes = 0;           ///< of `load`
-    std::uint32_t load_at_stop = 0;  ///< the calls that were open when the node began to stop, and still are
-    std::uint32_t failed_calls_in_a_row = 0;
-    std::map<std::uint64_t, std::uint32_t> killed = {};  ///< instance_counts::killed by term
-    bool has_other_node = false;
-    std::optional<time_point> starting_since = {};  ///< see hosted_pool_figures::is_starting
-    bool is_start_overdue = false;
-
-    /// Whether so many instances are stuck in handlers that no further one starts.
-    [[nodiscard]] bool is_stuck() const;
-    [[nodiscard]] bool is_singleton() const { return known->is_singleton == true; }
-  };
   /// A call that the supervisor has.
   struct passed_call {
     node_id router;
@@ -68,14 +46,24 @@ private:
     std::uint64_t number = 0;
     hosted_pool* pool = nullptr;
     std::size_t bytes = 0;
+    bool is_cancelled = false;
   };
 
-  void accept(node_id router, router_session& session, const channel_call& call, time_point lease_now);
+  /// Returns null if this node does not run the call's pool.
+  [[nodiscard]] hosted_pool* find_unit(const channel_call& call);
+  /// Returns the call's ID, or 0 if it is refused.
+  [[nodiscard]] std::uint64_t accept(node_id router, router_session& session, const channel_call& call,
+                                     time_point lease_now);
+  void cancel(std::uint64_t id);
+  /// The router has restarted or fallen silent.
+  void cancel_abandoned(node_id router);
   [[nodiscard]] bool has_room(const hosted_pool& pool) const;
   void take_result(channel_result result);
   void take_change(const instance_reports::change& change, out& o);
-  [[nodiscard]] hosted_pool& hosted_at(std::size_t index);
+  /// Returns null for an earlier term of a partition.
+  [[nodiscard]] hosted_pool* find_unit(std::size_t index, std::uint64_t term);
   void begin_term(hosted_pool& pool, std::uint64_t term, time_point valid_until, time_point lease_now);
+  void close_term(hosted_pool& pool, time_point lease_now);
   void end_term(hosted_pool& pool);
   /// Whether a pool that no other node has stays open during a stop, because another pool's calls may need it.
   [[nodiscard]] bool is_still_needed(const hosted_pool& pool, time_point lease_now) const;
@@ -83,15 +71,15 @@ private:
   void steer(time_point lease_now);
   void follow_leases(out& o);
   [[nodiscard]] std::string status_for(const router_session& session);
-  [[nodiscard]] pool_wire::Pool describe(const hosted_pool& pool) const;
   [[nodiscard]] bool is_drained(time_point now) const;
   void show_figures() const;
   /// Ends every handler: sends what is ready, and sets the timer.
   void finish_turn(out& o);
 
   pool_role_setup setup_;
-  shared_view view_;  ///< null until the first arrives
-  std::map<std::string, hosted_pool, std::less<>> pools_;
+  shared_view view_;                ///< null until the first arrives
+  std::vector<hosted_pool> units_;  ///< its size is constant
+  std::map<std::string, std::span<hosted_pool>, std::less<>> pools_;
   lease_keeper leases_{setup_};
   std::map<node_id, router_session> sessions_;  ///< never erased, or a repeated call could run again
   std::unordered_map<std::uint64_t, passed_call> passed_;

@@ -6,10 +6,12 @@
 #include "actors/link_account.hpp"
 #include "actors/wording.hpp"
 #include "balancers/contract.hpp"
+#include "runtime/framework/pools/key_partitions.hpp"
 #include "runtime/framework/replicated/pool_interface.hpp"
 #include "runtime/messages/edge_limits.hpp"
 #include "runtime/messages/pool_channel_messages.hpp"
 #include "runtime/messages/pool_figures.hpp"
+#include "runtime/messages/pool_messages.hpp"
 
 #include <algorithm>
 #include <functional>
@@ -27,6 +29,10 @@ struct known_pool {
   bool is_hosted = false;                 ///< this node is to run instances
   pool_options options = {};              ///< with the config file's, and a `concurrency` that is not 0
   balancers::chosen_policy policy = {};   ///< without `make`, the nodes that run the pool name the policy
+  bool is_virtual = false;
+
+  /// The name under which a node lists it among its protocols, and in its status.
+  [[nodiscard]] std::string listed_name() const { return is_virtual ? name + partition_mark : name; }
 };
 
 /// The functions are called on the roles' thread, and do not block.
@@ -67,11 +73,22 @@ struct pool_role_setup {
          " were busy until too little time was left; the call was not executed";
 }
 
+/// The error of a call whose deadline has passed at its node.
+[[nodiscard]] inline failure expired_call(std::string_view pool, bool has_instance) {
+  if (has_instance)
+    return {errc::overloaded, "the instances of " + quorate::quoted(pool) +
+                                  " were busy until the deadline; the call was not executed"};
+  return {errc::no_instance, "no instance of " + quorate::quoted(pool) +
+                                 " had started by the deadline; the call was not executed"};
+}
+
 /// Each pool may have this many calls at a router and at a node, even if others have filled them.
 inline constexpr std::size_t pool_reserved_calls = 16;
 /// Earlier than any clock's time, and safe to subtract from one.
 inline constexpr time_point long_ago = time_point::min() / 2;
 inline constexpr duration pool_poll_interval = std::chrono::milliseconds{200};
+/// The calls between a router and a node are given up after this much silence.
+inline constexpr duration channel_given_up_after = std::chrono::seconds{10};
 /// An end of a channel that has received this much acknowledges it before the next poll.
 inline constexpr std::size_t channel_acknowledged_bytes = std::size_t{128} * 1024;
 

@@ -28,9 +28,16 @@ pool_wire::Survey survey_of(const pool_queues& pools, const pool_channels& chann
   for (const auto& [name, pool] : pools) {
     if (!pool.is_known())
       continue;
+    // The queues of a pool's partitions follow one another, and the first is 0.
+    if (pool.partition() > 0) {
+      auto& first = *survey.mutable_pools()->rbegin();
+      first.set_waiting(first.waiting() + static_cast<std::uint32_t>(pool.waiting_calls()));
+      continue;
+    }
     auto& entry = *survey.add_pools();
-    entry.set_name(name);
-    entry.set_singleton(pool.is_singleton().value_or(false));
+    entry.set_name(pool.name());
+    entry.set_singleton(!pool.partition() && pool.is_singleton() == true);
+    entry.set_virtual_actors(pool.partition().has_value());
     entry.set_balancer(pool.policy_name());
     entry.set_waiting(static_cast<std::uint32_t>(pool.waiting_calls()));
     for (const auto id : pool.nodes()) {
@@ -39,7 +46,7 @@ pool_wire::Survey survey_of(const pool_queues& pools, const pool_channels& chann
       node.set_name(nodes.at(id)->name());
       node.set_reachable(channel.heard_at() >= asked_at);
       node.set_draining(node.reachable() && channel.is_draining());
-      if (const auto* status = channel.status_of(name); status != nullptr && node.reachable())
+      if (const auto* status = channel.status_of(pool.listed_name()); status != nullptr && node.reachable())
         *node.mutable_pool() = *status;
     }
     std::sort(entry.mutable_nodes()->begin(), entry.mutable_nodes()->end(),

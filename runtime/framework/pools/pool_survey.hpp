@@ -4,11 +4,10 @@
 #pragma once
 
 #include "actors/messages.pb.h"
-#include "runtime/framework/pools/pool_queue.hpp"
+#include "runtime/framework/pools/pool_directory.hpp"
 
 namespace quorate {
 
-using pool_queues = std::map<std::string, pool_queue, std::less<>>;
 using pool_channels = std::map<node_id, pool_channel>;
 
 /// Returns the nodes that are to run each pool, at most limits::pool_nodes_max of them.

@@ -2,6 +2,7 @@
 #include "runtime/framework/pools/router_session.hpp"
 
 #include "actors/ensure.hpp"
+#include "runtime/messages/pool_messages.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -17,25 +18,32 @@ std::size_t bytes_of_result(const channel_result& result) {
 }  // namespace
 
 void router_session::receive(const channel_calls& msg, time_point now,
-                             const std::function<void(const channel_call&)>& accept) {
+                             const std::function<std::uint64_t(const channel_call&)>& accept,
+                             const std::function<void(std::uint64_t)>& cancel) {
   heard_at_ = now;
   wants_status_ = wants_status_ || msg.poll != 0 || msg.service_boot != setup_->boot;
   // An earlier boot of this node may have run these calls.
   if (msg.service_boot != setup_->boot)
     return;
   const auto take_next = [&](const channel_call& call) {
-    calls_.emplace_hint(calls_.end(), next_++, accepted_call{});
+    auto& accepted = calls_.emplace_hint(calls_.end(), next_++, accepted_call{})->second;
     received_bytes_ += channel_entry_bytes + call.user.size() + call.body.size();
-    accept(call);
+    accepted.id = accept(call);
   };
   for (const auto number : msg.settled)
     if (const auto call = calls_.find(number); call != calls_.end())
       forget(call);
   for (const auto& call : msg.list) {
+    const auto is_cancelled = has_verb(call.body, pool_verb::cancel);
     if (call.number == next_)
       take_next(call);
+    else if (call.number > next_ && is_cancelled)
+      early_.insert_or_assign(call.number, call);
     else if (call.number > next_)
       early_.try_emplace(call.number, call);
+    else if (const auto known = calls_.find(call.number);
+             is_cancelled && known != calls_.end() && !known->second.result)
+      cancel(known->second.id);
   }
   for (;;) {
     early_.erase(early_.begin(), early_.lower_bound(next_));
@@ -77,7 +85,7 @@ void router_session::take_poll(const channel_calls& msg) {
 }
 
 router_session::call_table::iterator router_session::forget(call_table::iterator call) {
-  if (const auto& [result, sent_after] = call->second; result) {
+  if (const auto& [result, sent_after, id] = call->second; result) {
     held_bytes_ -= bytes_of_result(*result);
     sent_bytes_ -= sent_after ? bytes_of_result(*result) : 0;
   }
@@ -106,7 +114,7 @@ std::optional<channel_results> router_session::take(std::string status) {
     const auto call = calls_.find(unsent_.front());
     if (call == calls_.end())
       continue;
-    auto& [result, sent_after] = call->second;
+    auto& [result, sent_after, id] = call->second;
     if (!result || sent_after)
       continue;
     if (sent_bytes_ > 0 && sent_bytes_ + bytes_of_result(*result) > setup_->window_bytes())

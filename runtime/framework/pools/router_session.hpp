@@ -22,9 +22,11 @@ public:
   router_session(node_id router, boot_id boot, const pool_role_setup& setup)
       : router_(router), boot_(boot), setup_(&setup) {}
 
-  /// Passes each call that is due to `accept`, which must see to its `finish`. \pre the message is from `boot()`
+  /// Passes each call that is due to `accept`, which must see to its `finish`, and returns an ID or 0. `cancel` gets the IDs of
+  /// cancelled calls that have no result. \pre the message is from `boot()`
   void receive(const channel_calls& msg, time_point now,
-               const std::function<void(const channel_call&)>& accept);
+               const std::function<std::uint64_t(const channel_call&)>& accept,
+               const std::function<void(std::uint64_t)>& cancel);
   void finish(channel_result result);
   /// Forgets all but the number of the next call, after a long silence.
   void forget_calls();
@@ -42,7 +44,7 @@ public:
 
   void verify() const;
 
-  /// Of this router at one pool.
+  /// Of this router at one pool or partition.
   struct pool_state {
     std::uint32_t load = 0;
     std::uint64_t refused_round = 0;
@@ -53,6 +55,7 @@ private:
   struct accepted_call {
     std::optional<channel_result> result = {};
     std::optional<std::uint64_t> sent_after = {};  ///< this many polls
+    std::uint64_t id = 0;                          ///< from `accept`
   };
   using call_table = std::map<std::uint64_t, accepted_call>;
 

@@ -92,6 +92,10 @@ public:
   virtual void fence(const handler_call& /*by*/, std::string_view /*singleton*/, std::uint64_t /*token*/) {
     throw std::logic_error{"only a command in a cluster can check a fence"};
   }
+  virtual void fence_key(const handler_call& /*by*/, std::string_view /*pool*/, std::string_view /*key*/,
+                         std::uint64_t /*token*/) {
+    throw std::logic_error{"only a command in a cluster can check a fence"};
+  }
   /// Like `send`, and the response returns to the call's key.
   virtual void ask(const handler_call& /*by*/, const outgoing_message& /*question*/) {
     throw std::logic_error{"only a command in a cluster can ask"};

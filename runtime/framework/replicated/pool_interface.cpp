@@ -16,7 +16,8 @@ bool is_pool_name(std::string_view name) {
   return !check_actors({{std::string{name}}});
 }
 
-status check_pool_options(const std::string& pool, const pool_options& options, bool is_singleton) {
+status check_pool_options(const std::string& pool, const pool_options& options, bool is_singleton,
+                          bool is_virtual) {
   using std::chrono::milliseconds;
   const auto fail = [&](const std::string& why) {
     return failure{errc::bad_config,
@@ -24,6 +25,12 @@ status check_pool_options(const std::string& pool, const pool_options& options, 
   };
   if (is_singleton && options.instances != 1)
     return fail("has one instance in the cluster; remove its option `instances`");
+  if (is_virtual && options.instances != 1)
+    return fail("has one instance for each key; remove its option `instances`");
+  if (options.keys_max < 1 || options.keys_max > limits::virtual_keys_max)
+    return fail("may have " + std::to_string(options.keys_max) + " keys per node; use 1 to 10,000,000");
+  if (options.idle <= milliseconds{0} || options.idle > limits::pool_time_max)
+    return fail("needs an idle time of 1 ms to 24 hours");
   if (options.instances < 1 || options.instances > limits::node_instances_max)
     return fail("has " + std::to_string(options.instances) + " instances per node; use 1 to 100,000");
   if (options.detached && options.instances > limits::detached_instances_max)
@@ -56,7 +63,7 @@ status check_pools(std::span<const pool_interface> pools, std::span<const replic
         std::ranges::count(pools, pool.name(), &pool_interface::name) > 1)
       return failure{errc::bad_config,
                      "two pools or actors are named " + quoted(pool.name()) + "; rename one"};
-    if (auto failed = check_pool_options(pool.name(), pool.options, pool.is_singleton))
+    if (auto failed = check_pool_options(pool.name(), pool.options, pool.is_singleton, pool.is_virtual))
       return failed;
   }
   return std::nullopt;

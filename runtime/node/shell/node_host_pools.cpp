@@ -47,12 +47,14 @@ void node_host::attach_pools(node_host_setup& setup) {
   setup.node.pools = pools_->attach(std::move(own));
   for (const auto& pool : setup.node.pools->pools)
     if (pool.is_hosted)
-      setup.node.protocols.push_back(std::string{pool_entry_prefix} + pool.name);
+      setup.node.protocols.push_back(std::string{pool_entry_prefix} + pool.listed_name());
 }
 
 void node_host::submit_to_pools(const client_request& request) {
   const auto pools = local_role<pool_router>(*environment_->links);
   const auto admission = local_role<router>(*environment_->links);
+  if ((!pools || !admission) && has_verb(request.body, pool_verb::cancel))
+    return;
   if (!pools || !admission)
     return replies_.deliver({{request.id, errc::not_founded, payload{"this node has no cluster yet"}}});
   if (request.kind != request_kind::write)

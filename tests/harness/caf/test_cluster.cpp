@@ -315,6 +315,22 @@ int test_cluster::node_of(const std::string& singleton) {
   return holder;
 }
 
+int test_cluster::node_of(const std::string& virtual_actors, std::string_view key) {
+  auto holder = 0;
+  const auto is_found = [&] {
+    for (holder = node_count(); holder > 0; --holder)
+      if (const auto host = local_nodes().host_of(id_of(holder)))
+        if ((host->figures_of_pools().hosted[virtual_actors].partitions >> partition_of_key(key) & 1U) != 0)
+          return true;
+    return false;
+  };
+  if (!run_until(is_found))
+    throw std::runtime_error{"no node has this key of the virtual actors " + quorate::quoted(virtual_actors) +
+                             " with seed " + std::to_string(parts_->seed) +
+                             "; check their name, and that a majority is up"};
+  return holder;
+}
+
 caf::actor test_cluster::duplicate_singleton(const std::string& name) {
   const auto host = local_nodes().host_of(id_of(node_of(name)));
   const auto leases_before = host->figures_of_pools().hosted[name].leases;

@@ -8,6 +8,9 @@
 // Callers send the kinds of calls in POOLS_CALLS until the file "stop" exists. All processes append to two files:
 //   executions      KIND ID NODE TOKEN    when a handler begins
 //   outcomes        KIND ID OUTCOME       when a call has ended
+//
+// POOLS_KEYS adds virtual actors, whose instances append to a third:
+//   validity        KEY TOKEN INSTANCE BEFORE AFTER    it was valid at some time between these two of the monotonic clock
 #pragma once
 
 #include <quorate/process.hpp>
@@ -26,7 +29,8 @@ struct Work {
   std::string id;
   std::string key;
   std::string
-      how;  ///< "reject", "throw", "inspect" for the inheritable sockets, or "hold" until the file "release" exists
+      how;  ///< "reject", "throw", "inspect" for the inheritable sockets, "hold" until the file "release" exists,
+            ///< or "cancellable" until it should stop
   QUORATE_FIELDS(Work, id, key, how)
 };
 struct Again {
@@ -116,6 +120,12 @@ inline caf::result<Done> run_work(const Work& work, const instance_context& cont
     throw std::runtime_error{"a bug"};
   if (work.how == "inspect")
     done.token = inheritable_sockets();
+  if (work.how == "cancellable") {
+    for (const auto call = context.call(); !call.should_stop();)
+      std::this_thread::sleep_for(10ms);
+    append_line("outcomes", "work " + work.id + (context.call().is_cancelled() ? " cancelled" : " late"));
+    return quorate::reject_call("This work has stopped.");
+  }
   // Keeps calls open for long enough that faults hit some.
   do
     std::this_thread::sleep_for(10ms);
@@ -159,10 +169,33 @@ inline writer::handle::behavior_type write(writer::handle::pointer self, const i
       }};
 }
 
+struct keyed {
+  using handle = caf::typed_actor<caf::result<Done>(Work)>;
+  static std::string key(const Work& work) { return work.key; }
+};
+
+inline void log_validity(keyed::handle::pointer self, const instance_context& context) {
+  const auto now = [] { return std::to_string(std::chrono::steady_clock::now().time_since_epoch().count()); };
+  if (const auto before = now(); context.lease_valid())
+    append_line("validity", context.key() + " " + std::to_string(context.token()) + " " +
+                                std::to_string(::getpid()) + "-" + std::to_string(self->id()) + " " + before +
+                                " " + now());
+  self->run_delayed(25ms, [self, context] { log_validity(self, context); });
+}
+
+inline keyed::handle::behavior_type serve_key(keyed::handle::pointer self, const instance_context& context) {
+  log_validity(self, context);
+  return {[=](const Work& work) { return run_work(work, context); }};
+}
+
 inline quorate::cluster_program program() {
-  return quorate::make_program(quorate::make_pool<worker>("worker", work, {.instances = 2, .detached = true}),
-                               quorate::make_singleton<writer>("writer", write, {.detached = true}),
-                               quorate::replicate<ledger, Entry, Read>("ledger"));
+  auto parts =
+      quorate::make_program(quorate::make_pool<worker>("worker", work, {.instances = 2, .detached = true}),
+                            quorate::make_singleton<writer>("writer", write, {.detached = true}),
+                            quorate::replicate<ledger, Entry, Read>("ledger"));
+  if (std::getenv("POOLS_KEYS") != nullptr)
+    parts.add(quorate::make_virtual_actors<keyed>("keyed", serve_key, {.detached = true}));
+  return parts;
 }
 
 template <class Response>
@@ -190,6 +223,8 @@ inline void keep_calling(quorate::cluster_access& cluster, const std::string& ca
 
 inline void send_calls(quorate::cluster_access& cluster, const std::string& caller) {
   const auto* wanted = std::getenv("POOLS_CALLS");
+  if (wanted != nullptr && std::string_view{wanted} == "abandon")
+    static_cast<void>(cluster.call(cluster.pool<writer>("writer"), Work{"abandoned", "", "cancellable"}));
   std::vector<std::jthread> threads;
   for (const std::string kind : {"work", "again", "write"})
     if (wanted == nullptr || std::string_view{wanted}.find(kind) != std::string_view::npos)

@@ -44,6 +44,8 @@ constexpr std::array<std::string_view, 4> txn_parameters{"consistency", "timeout
 constexpr std::array<std::string_view, 4> changes_parameters{"prefix", "key", "from", "previous"};
 constexpr std::array<std::string_view, 3> lease_parameters{"consistency", "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 2> access_parameters{"timeout_ms", "wait"};
+constexpr std::array<std::string_view, 4> pool_call_parameters{"timeout_ms", "wait", "broadcast",
+                                                               "cancel_on_close"};
 constexpr std::array<std::string_view, 1> health_parameters{"verbose"};
 constexpr std::array<std::string_view, 2> ready_parameters{"verbose", "shards"};
 constexpr std::array<std::string_view, 5> removal_parameters{"expect", "force", "resume", "timeout_ms",
@@ -309,7 +311,7 @@ constexpr auto table = std::to_array<http_page>({
     {.methods = {post},
      .path = "/pools/{name}/{message}",
      .kind = write,
-     .parameters = access_parameters,
+     .parameters = pool_call_parameters,
      .handle = post_pool_message,
      .answer = bytes_answer,
      .timeout_max = limits::pool_time_max,

@@ -4,9 +4,12 @@
 #include "runtime/edges/http/pages/actor_messages.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
 #include "runtime/framework/effects/effect_admin.hpp"
+#include "runtime/framework/pools/key_partitions.hpp"
+#include "runtime/framework/replicated/actor_request.hpp"
 #include "runtime/framework/replicated/pool_interface.hpp"
 #include "runtime/gateway/edge_backend.hpp"
 #include "runtime/machines/actor_machine.hpp"
+#include "runtime/messages/pool_messages.hpp"
 #include "runtime/messages/pools.pb.h"
 
 #include <nlohmann/json.hpp>
@@ -15,7 +18,7 @@ namespace quorate::pages {
 
 namespace {
 
-nlohmann::ordered_json pool_node_json(const pool_wire::Survey::Node& node) {
+nlohmann::ordered_json pool_node_json(const pool_wire::Survey::Node& node, bool is_virtual) {
   const auto& pool = node.pool();
   nlohmann::ordered_json entry{{"name", node.name()},
                                {"reachable", node.reachable()},
@@ -33,6 +36,8 @@ nlohmann::ordered_json pool_node_json(const pool_wire::Survey::Node& node) {
                                {"stuck", pool.stuck()}};
   if (pool.lease() != 0)
     entry["token"] = pool.lease();
+  if (is_virtual)
+    entry["keys"] = pool.keys();
   return entry;
 }
 
@@ -57,14 +62,44 @@ http_answer pool_survey_answer(const data_backend& node, std::string_view body) 
                                  {"balancer", pool.balancer()},
                                  {"waiting", pool.waiting()},
                                  {"nodes", nlohmann::ordered_json::array()}};
+    if (pool.virtual_actors())
+      entry["partitions"] = key_partitions;
     if (const auto* own = node.find_pool(pool.name()))
       entry["messages"] = pool_messages_json(*own);
     for (const auto& one : pool.nodes())
-      entry["nodes"].push_back(pool_node_json(one));
+      entry["nodes"].push_back(pool_node_json(one, pool.virtual_actors()));
     page["pools"].push_back(std::move(entry));
   }
   // A failure's text is any bytes.
   return {.body = page.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace)};
+}
+
+/// `single` converts one node's response.
+http_answer broadcast_answer(std::string_view body,
+                             const std::function<http_answer(std::string_view)>& single) {
+  pool_wire::Broadcast all;
+  if (!all.ParseFromArray(body.data(), static_cast<int>(body.size())))
+    return unreadable_answer();
+  // As text, because parsing a response again could change its numbers.
+  std::string entries;
+  for (const auto& one : all.responses()) {
+    const auto code = static_cast<errc>(one.code());
+    const auto answer = code == errc::ok ? single(one.body()) : error_answer(code, one.body());
+    entries += (entries.empty() ? "" : ",") + (R"({"node":)" + nlohmann::json(one.node()).dump()) +
+               (answer.status == 200 ? R"(,"response":)" : R"(,"failure":)") + answer.body + "}";
+  }
+  return {.body = R"({"nodes":[)" + entries + "]}"};
+}
+
+void make_broadcast_call(own_request& call) {
+  auto envelope = parse_envelope(call.request.body.view().substr(1)).value_or(actor_envelope{});
+  envelope.key.reset();
+  auto request = make_actor_request(envelope, false);
+  call.request.key = std::move(request.key);
+  call.request.body = with_verb(request.body, pool_verb::broadcast);
+  call.answer = [single = std::move(call.answer)](std::string_view body) {
+    return broadcast_answer(body, single);
+  };
 }
 
 http_answer reset_fences_answer(std::string_view body) {
@@ -109,8 +144,15 @@ page_result post_pool_message(const page_request& asked, const edge_backend& nod
                          "Idempotency-Key; the call was not executed.");
   const auto& handler = *std::get<const message_handler*>(found);
   own_request call;
+  auto is_broadcast = false;
+  if (auto wrong = asked.query.read_flag("broadcast", is_broadcast))
+    return bad_parameter(*wrong);
+  if (auto wrong = asked.query.read_flag("cancel_on_close", call.request.cancels_on_close))
+    return bad_parameter(*wrong);
   if (auto wrong = read_json_message(pool->messages, handler, asked.body, call))
     return std::move(*wrong);
+  if (is_broadcast)
+    make_broadcast_call(call);
   call.request.kind = request_kind::write;
   call.request.for_pool = true;
   call.request.is_idempotent = pool->is_idempotent(handler.name);

@@ -3,6 +3,7 @@
 // Internal header: it may change in any release.
 #pragma once
 
+#include "runtime/framework/pools/instances/delivered_calls.hpp"
 #include "runtime/framework/replicated/actor_request.hpp"
 #include "runtime/framework/replicated/pool_interface.hpp"
 
@@ -27,6 +28,7 @@ struct pool_resources {
   std::uint64_t seed = 0;  ///< of the handles; 0: a random one
   /// Opens a session with the node, as the pool's user.
   std::function<std::shared_ptr<backend>()> connect;
+  std::function<time_point()> now;  ///< on the clock of leases and deadlines; thread-safe
 
   std::once_flag connected;
   std::shared_ptr<void> access;  ///< made by the first instance_context::cluster
@@ -41,9 +43,14 @@ struct instance_state {
   std::function<bool()> has_lease;   ///< thread-safe
   std::function<void()> on_started;  ///< likewise
   caf::local_actor* self = nullptr;  ///< set and used only by the instance
+  std::uint64_t guarded_call = 0;    ///< likewise; a response promise takes the ID out of the current message
+  std::string key;                   ///< of a virtual actor
+  delivered_calls calls;
 
   [[nodiscard]] bool is_valid() const { return is_wanted && has_lease(); }
   [[nodiscard]] std::string current_user() const;
+  /// The ID of the call that is being handled, or 0.
+  [[nodiscard]] std::uint64_t current_call() const;
 };
 
 struct pool_definition : pool_interface {

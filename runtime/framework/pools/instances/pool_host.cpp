@@ -86,6 +86,7 @@ struct pool_host::shared_state {
     };
     move_detached(orders.changes, others.changes);
     move_detached(orders.calls, others.calls);
+    move_detached(orders.cancellations, others.cancellations);
     if (!orders.empty())
       tell(false, std::move(orders));
     if (!others.empty())
@@ -208,7 +209,7 @@ void pool_host::close() {
   for (const auto& session : sessions)
     session->close();
   for (const auto is_detached : {false, true})
-    shared_->tell(is_detached, close_supervisor{});
+    shared_->tell(is_detached, wake_supervisor{});
   const std::lock_guard lock{shared_->mutex};
   shared_->scheduled = shared_->detached = {};
 }

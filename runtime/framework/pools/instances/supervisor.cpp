@@ -6,6 +6,8 @@
 #include "actors/wording.hpp"
 #include "runtime/framework/handles/call_sender.hpp"
 #include "runtime/framework/handles/handle_operation.hpp"
+#include "runtime/framework/pools/instance_group.hpp"
+#include "runtime/framework/pools/key_group.hpp"
 
 #include <caf/action.hpp>
 #include <caf/actor_system.hpp>
@@ -22,6 +24,8 @@ namespace {
 constexpr std::size_t call_senders_max = 64;  // of an instance
 /// The end of a drain is left for the workers' releases and the instances' exits.
 constexpr std::chrono::milliseconds workers_margin{1'000};
+/// Any caller can make instances of virtual actors fail, so their failures are logged at most this often.
+constexpr duration key_failure_log_interval = std::chrono::seconds{1};
 
 /// In CAF 0.18.7, a normal exit message waits behind the whole mailbox, and an urgent one does not end an `await`.
 void kill_instance(const caf::actor& instance) {
@@ -56,6 +60,7 @@ public:
       kill_instance(stale);
     alarm_.dispose();
     terms_.clear();
+    budgets_.clear();
     calls_.clear();
     workers_.clear();
     resources_.clear();
@@ -72,9 +77,9 @@ private:
   };
   struct live_term {
     const pool_definition* definition = nullptr;
-    instance_group group;
-    std::shared_ptr<std::atomic<time_point>> valid_until;  ///< for the instances' `lease_valid`
-    std::map<instance_group::instance_id, live_instance> instances = {};
+    std::unique_ptr<instance_set> group;
+    std::shared_ptr<std::atomic<time_point>> valid_until;             ///< for the instances' `lease_valid`
+    std::unordered_map<std::uint64_t, live_instance> instances = {};  ///< by serial
     instance_counts reported = {};
     std::function<void(caf::actor)> abandon = {};
     bool drains_workers = false;
@@ -85,6 +90,8 @@ private:
     const pool_definition::codec* codec = nullptr;
     caf::message content;  ///< until it is delivered
     std::string user;
+    time_point deadline{};
+    std::shared_ptr<instance_state> instance = {};  ///< once it is delivered
   };
 
   [[nodiscard]] time_point lease_now() {
@@ -102,11 +109,15 @@ private:
       std::visit([this](auto& one) { on(one); }, event);
     now_ = lease_now();
     auto due = time_point::max();
+    for (const auto& [pool, budget] : budgets_)
+      budget->retire_idle(now_);
     for (auto term = terms_.begin(); term != terms_.end();) {
       carry_out(term->first, term->second);
-      due = std::min(due, term->second.group.due());
+      due = std::min(due, term->second.group->due());
       term = term->second.reported.has_ended ? terms_.erase(term) : std::next(term);
     }
+    for (const auto& [pool, budget] : budgets_)
+      due = std::min(due, budget->due());
     if (!reports_.results.empty() || !reports_.changes.empty())
       setup_.report(std::exchange(reports_, {}));
     if (due >= alarm_at_)
@@ -121,7 +132,7 @@ private:
 
   // --- events ------------------------------------------------------------------------------------
 
-  void on(close_supervisor&) {}
+  void on(wake_supervisor&) {}
 
   void on(instance_orders& orders) {
     for (const auto& change : orders.changes) {
@@ -131,22 +142,41 @@ private:
       if (found == terms_.end())
         continue;
       if (change.what == instance_orders::action::stop) {
-        found->second.group.stop(now_);
+        found->second.group->stop(now_);
       } else {
-        found->second.group.set_valid_until(change.valid_until);
+        found->second.group->set_valid_until(change.valid_until);
         *found->second.valid_until = change.valid_until;
       }
     }
     for (auto& call : orders.calls)
       if (auto refusal = accept(call))
         reports_.results.push_back(std::move(*refusal));
+    for (const auto& cancelled : orders.cancellations)
+      cancel(cancelled.id);
+  }
+
+  void cancel(std::uint64_t id) {
+    const auto call = calls_.find(id);
+    if (call != calls_.end() && call->second.instance)
+      call->second.instance->calls.cancel(id);
+    else if (call != calls_.end())
+      call->second.term->group->cancel(id);
+  }
+
+  [[nodiscard]] std::unique_ptr<instance_set> make_group(std::size_t index, time_point valid_until) {
+    const auto& pool = setup_.pools.at(index);
+    if (!pool.is_virtual)
+      return std::make_unique<instance_group>(pool, valid_until, now_);
+    auto& budget = budgets_[index];
+    budget = budget ? budget : std::make_shared<key_budget>(pool);
+    return std::make_unique<key_group>(pool, budget, valid_until);
   }
 
   void begin_term(const term_key& key, time_point valid_until) {
     const auto& pool = setup_.pools.at(key.pool);
     const auto definition = std::ranges::find(*setup_.definitions, pool.name, &pool_definition::name);
     ENSURE(definition != setup_.definitions->end(), "the pool " + pool.name + " has no definition");
-    terms_.emplace(key, live_term{&*definition, instance_group{pool, valid_until, now_},
+    terms_.emplace(key, live_term{&*definition, make_group(key.pool, valid_until),
                                   std::make_shared<std::atomic<time_point>>(valid_until)});
     if (auto& shared = resources_[key.pool]; !shared) {
       shared = std::make_shared<pool_resources>();
@@ -155,6 +185,9 @@ private:
       shared->system = &system();
       shared->keyspace = setup_.keyspace;
       shared->seed = setup_.seed == 0 ? 0 : prng{setup_.seed + key.pool}.next() | 1U;
+      shared->now = [to_lease = setup_.lease_clock, &time = clock()] {
+        return to_lease(std::chrono::duration_cast<time_point>(time.now().time_since_epoch()));
+      };
       // Weak references, because the supervisor owns this function.
       shared->connect = std::bind_front(
           setup_.connect, principal_of(pool),
@@ -189,8 +222,9 @@ private:
       return channel_result{call.id, call_fate::finished, errc::invalid_command,
                             payload{"The message " + quoted(handler->name) + " for " + quoted(pool.name()) +
                                     " is malformed, or does not match the call's key."}};
-    calls_.emplace(call.id, live_call{&term->second, &codec, std::move(content), std::move(call.user)});
-    term->second.group.add(call.id, call.deadline, now_);
+    term->second.group->add({call.id, call.deadline, envelope->key.value_or(""), call.user}, now_);
+    calls_.emplace(call.id,
+                   live_call{&term->second, &codec, std::move(content), std::move(call.user), call.deadline});
     return std::nullopt;
   }
 
@@ -211,13 +245,17 @@ private:
     const auto call = calls_.find(event.call);
     if (call == calls_.end())
       return;
-    auto [code, body] = result_of(call->second, event.response);
-    call->second.term->group.finished(event.call, code, payload{std::move(body)}, now_);
+    auto [code, body] = result_of(event.call, call->second, event.response);
+    call->second.term->group->finished(event.call, code, payload{std::move(body)}, now_);
   }
 
-  [[nodiscard]] static failure result_of(const live_call& call, const caf::message& response) {
-    if (response.match_elements<caf::error>() && response.get_as<caf::error>(0))
+  [[nodiscard]] static failure result_of(std::uint64_t id, const live_call& call,
+                                         const caf::message& response) {
+    if (response.match_elements<caf::error>() && response.get_as<caf::error>(0)) {
+      if (const auto seen = call.instance->calls.find(id); seen && seen->is_skipped)
+        return seen->is_cancelled ? cancelled_call() : expired_call(call.term->definition->name(), true);
       return call.term->definition->read_error(response.get_as<caf::error>(0));
+    }
     std::string why = "has the wrong type";
     try {
       auto bytes = call.codec->encode(response);
@@ -234,22 +272,22 @@ private:
 
   void on(instance_started& event) {
     if (const auto term = terms_.find(event.term); term != terms_.end())
-      term->second.group.started(event.instance, now_);
+      term->second.group->started(event.instance, now_);
   }
 
   void on(instance_probed& event) {
     if (const auto term = terms_.find(event.term); term != terms_.end())
-      term->second.group.probed(event.sent, now_);
+      term->second.group->probed(event.sent, now_);
   }
 
   void on(instance_exited& event) {
     const auto term = terms_.find(event.term);
     if (term == terms_.end())
       return;
-    if (const auto one = term->second.instances.extract(event.instance)) {
+    if (const auto one = term->second.instances.extract(event.instance.serial)) {
       one.mapped().state->is_wanted = false;
-      term->second.group.exited(event.instance, event.reason ? "has failed" : "has quit", now_,
-                                event.reason ? error_text(event.reason) : "");
+      term->second.group->exited(event.instance, event.reason ? "has failed" : "has quit",
+                                 event.reason ? error_text(event.reason) : "", now_);
     }
   }
 
@@ -272,10 +310,10 @@ private:
 
   void on(abandon_instance& event) {
     for (auto& [key, term] : terms_)
-      if (key.pool == event.pool && !term.group.counts().is_closed && term.group.counts().running > 0) {
+      if (key.pool == event.pool && !term.group->counts().is_closed && term.group->counts().running > 0) {
         term.abandon = std::move(event.done);
         workers_.erase(key.pool);  // they go on, as in a frozen process
-        return term.group.stop(now_);
+        return term.group->stop(now_);
       }
     event.done(nullptr);
   }
@@ -283,39 +321,46 @@ private:
   // --- effects -----------------------------------------------------------------------------------
 
   void carry_out(const term_key& key, live_term& term) {
-    auto todo = term.group.take(now_);
+    auto todo = term.group->take(now_);
     for (const auto& [id, is_forced] : todo.endings)
       end_instance(key, term, id, is_forced);
-    if (term.group.counts().is_closed)
+    if (term.group->counts().is_closed && !term.definition->is_virtual)
       drain_workers(key, term);
-    for (const auto& id : todo.starts)
-      start_instance(key, term, id);
+    for (auto& start : todo.starts)
+      start_instance(key, term, start);
     for (const auto& [id, number] : todo.deliveries) {
       auto& call = calls_.at(number);
-      auto& instance = term.instances.at(id);
+      auto& instance = term.instances.at(id.serial);
+      call.instance = instance.state;
+      instance.state->calls.add(number, call.deadline);
       instance.handle->enqueue(sender_for(instance, call.user), caf::make_message_id(number),
                                std::move(call.content), context());
     }
     // An actor runs an action in the order of its mailbox, whatever its behavior.
     for (const auto& probe : todo.probes)
-      caf::anon_send(term.instances.at(probe.instance).handle, caf::make_action([to = inbox(), key, probe] {
+      caf::anon_send(term.instances.at(probe.instance.serial).handle,
+                     caf::make_action([to = inbox(), key, probe] {
                        to.push(instance_probed{key, probe});
                      }));
     for (auto& result : todo.results) {
-      calls_.erase(result.number);
+      if (const auto call = calls_.extract(result.number); call && call.mapped().instance)
+        call.mapped().instance->calls.remove(result.number);
       reports_.results.push_back(std::move(result));
     }
-    const auto& counts = term.group.counts();
+    const auto& counts = term.group->counts();
     if (counts == term.reported)
       return;
-    if (counts.failures > term.reported.failures)
+    if (counts.failures > term.reported.failures &&
+        (!term.definition->is_virtual || now_ >= warn_again_at_)) {
       setup_.warn("an instance of " + quoted(term.definition->name()) + " " + counts.last_failure);
+      warn_again_at_ = now_ + key_failure_log_interval;
+    }
     term.reported = counts;
     reports_.changes.push_back({key.pool, key.term, counts});
   }
 
-  void end_instance(const term_key& key, live_term& term, instance_group::instance_id id, bool is_forced) {
-    const auto found = term.instances.find(id);
+  void end_instance(const term_key& key, live_term& term, instance_set::instance_id id, bool is_forced) {
+    const auto found = term.instances.find(id.serial);
     if (found == term.instances.end())
       return;
     const auto& [handle, state, senders] = found->second;
@@ -326,6 +371,8 @@ private:
       inbox().push(instance_exited{key, id, {}});
     } else if (is_forced) {
       kill_instance(handle);
+    } else if (term.definition->is_virtual) {
+      caf::anon_send_exit(handle, caf::exit_reason::user_shutdown);
     } else {
       term.exits_due.push_back(handle);
     }
@@ -343,29 +390,32 @@ private:
         caf::anon_send_exit(instance, caf::exit_reason::user_shutdown);
   }
 
-  void start_instance(const term_key& key, live_term& term, instance_group::instance_id id) {
-    if (const auto& pool = setup_.pools[key.pool];
-        !pool.options.user.empty() && setup_.is_refused(principal_of(pool)))
-      return term.group.exited(
-          id, "cannot start: its user " + quoted(pool.options.user) + " does not exist or is disabled", now_);
+  void start_instance(const term_key& key, live_term& term, instance_set::start& start) {
+    const auto id = start.instance;
+    const auto& pool = setup_.pools[key.pool];
+    const auto fail = [&](const std::string& why) {
+      term.group->exited(id, why, {}, now_);
+      inbox().push(wake_supervisor{});  // the group has new effects
+    };
+    if (!pool.options.user.empty() && setup_.is_refused(principal_of(pool)))
+      return fail("cannot start: its user " + quoted(pool.options.user) + " does not exist or is disabled");
     const auto state = std::make_shared<instance_state>();
     state->shared = resources_.at(key.pool);
-    state->index = id.index;
-    state->token = term.definition->is_singleton ? key.term + id.serial : 0;
-    state->has_lease = [until = term.valid_until, is_closed = setup_.is_closed, to_lease = setup_.lease_clock,
-                        &time = clock()] {
-      const auto now = std::chrono::duration_cast<time_point>(time.now().time_since_epoch());
-      return !*is_closed && to_lease(now) < until->load();
+    state->index = pool.is_virtual ? 0 : id.index;
+    state->key = std::move(start.key);
+    state->token = term.definition->is_singleton || pool.is_virtual ? key.term + start.token_offset : 0;
+    // The state owns this function and the resources.
+    state->has_lease = [until = term.valid_until, is_closed = setup_.is_closed, &shared = *state->shared] {
+      return !*is_closed && shared.now() < until->load();
     };
     state->on_started = [to = inbox(), key, id] { to.push(instance_started{key, id}); };
-    auto& instance = term.instances[id] = {nullptr, state};
+    auto& instance = term.instances[id.serial] = {nullptr, state};
     try {
-      instance.handle = term.definition->spawn(system(), state,
-                                               setup_.has_threads && setup_.pools[key.pool].options.detached);
+      instance.handle = term.definition->spawn(system(), state, setup_.has_threads && pool.options.detached);
     } catch (const std::exception& error) {
       // There may be no thread for it.
-      term.instances.erase(id);
-      return term.group.exited(id, std::string{"cannot be spawned: "} + error.what(), now_);
+      term.instances.erase(id.serial);
+      return fail(std::string{"cannot be spawned: "} + error.what());
     }
     instance.handle->attach_functor([to = inbox(), key, id](const caf::error& reason) {
       to.push(instance_exited{key, id, reason});
@@ -376,11 +426,13 @@ private:
   const std::shared_ptr<actor_inbox<supervisor_event>> events_;
   std::map<term_key, live_term> terms_;
   std::map<std::size_t, std::shared_ptr<pool_resources>> resources_;  ///< by pool
+  std::map<std::size_t, std::shared_ptr<key_budget>> budgets_;        ///< likewise
   std::unordered_map<std::uint64_t, live_call> calls_;
   std::map<std::size_t, std::map<caf::actor_id, caf::actor>> workers_;  ///< their readers, by pool
   std::vector<caf::actor> abandoned_;
   instance_reports reports_;
   time_point now_{};
+  time_point warn_again_at_{};
   time_point alarm_at_ = time_point::max();
   caf::disposable alarm_;
 };

@@ -28,7 +28,7 @@ struct supervisor_setup {
   std::function<bool(const std::string& principal)> is_refused = {};  ///< by access control
 };
 
-/// Spawns an actor that carries out the decisions of an instance_group for each term. It also decodes calls and encodes responses, so
+/// Spawns an actor that carries out the decisions of an instance_set for each term. It also decodes calls and encodes responses, so
 /// that none of the program's code runs on the node's threads. Once `is_closed`, it kills the instances and ends.
 [[nodiscard]] supervisor_inbox spawn_supervisor(caf::actor_system& system, supervisor_setup setup,
                                                 bool is_detached);

@@ -4,13 +4,13 @@
 #pragma once
 
 #include "runtime/framework/handles/actor_inbox.hpp"
-#include "runtime/framework/pools/instance_group.hpp"
+#include "runtime/framework/pools/instance_set.hpp"
 
 #include <variant>
 
 namespace quorate {
 
-/// Names an instance_group.
+/// Names an instance_set.
 struct term_key {
   std::size_t pool = 0;
   std::uint64_t term = 0;
@@ -19,16 +19,16 @@ struct term_key {
 
 struct instance_started {
   term_key term;
-  instance_group::instance_id instance;
+  instance_set::instance_id instance;
 };
 struct instance_exited {
   term_key term;
-  instance_group::instance_id instance;
+  instance_set::instance_id instance;
   caf::error reason;
 };
 struct instance_probed {
   term_key term;
-  instance_group::probe sent;
+  instance_set::probe sent;
 };
 struct instance_responded {
   std::uint64_t call = 0;
@@ -45,11 +45,11 @@ struct abandon_instance {
   std::size_t pool = 0;
   std::function<void(caf::actor)> done;
 };
-/// Wakes the supervisor after supervisor_setup::is_closed was set.
-struct close_supervisor {};
+/// Causes a turn, such as after supervisor_setup::is_closed was set.
+struct wake_supervisor {};
 
 using supervisor_event = std::variant<instance_orders, instance_started, instance_exited, instance_probed,
-                                      instance_responded, worker_changed, abandon_instance, close_supervisor>;
+                                      instance_responded, worker_changed, abandon_instance, wake_supervisor>;
 
 /// One queue keeps an instance's responses ahead of its exit.
 struct supervisor_inbox {

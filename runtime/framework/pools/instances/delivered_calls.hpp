@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The deadlines and cancellations of the calls that an instance has open.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "actors/errors.hpp"
+#include "actors/ids.hpp"
+
+#include <mutex>
+#include <optional>
+#include <vector>
+
+namespace quorate {
+
+/// The supervisor writes it, and the instance reads it. Thread-safe.
+/// Invariant: a call that `begin` has refused is reported as not executed, and no other.
+class delivered_calls {
+public:
+  struct call {
+    std::uint64_t id = 0;
+    time_point deadline{};
+    bool is_cancelled = false;
+    bool is_skipped = false;
+    bool has_begun = false;
+    bool is_removed = false;
+  };
+
+  /// \pre IDs ascend
+  void add(std::uint64_t id, time_point deadline);
+  void cancel(std::uint64_t id);
+  /// Returns whether the call's handler may start.
+  [[nodiscard]] bool begin(std::uint64_t id, time_point now);
+  /// Returns nothing once the call has been removed.
+  [[nodiscard]] std::optional<call> find(std::uint64_t id);
+  void remove(std::uint64_t id);
+
+private:
+  [[nodiscard]] call* locate(std::uint64_t id);
+
+  std::mutex mutex_;
+  std::vector<call> calls_;  ///< by ID, so that a call needs no allocation; at most half are removed ones
+  std::size_t removed_ = 0;
+};
+
+}  // namespace quorate

@@ -1,0 +1,16 @@
+# SPDX-License-Identifier: BSD-3-Clause
+# Virtual actors. Builds inside this tree, and alone against an installed Quorate.
+cmake_minimum_required(VERSION 3.25)
+project(rate_limiter CXX)
+
+if(NOT quorate_node_FOUND)
+  find_package(quorate 0.6 REQUIRED)
+endif()
+find_package(doctest REQUIRED)
+enable_testing()
+
+add_executable(rate_limiter main.cpp)
+target_link_libraries(rate_limiter PRIVATE quorate::quorate)
+add_executable(rate_limiter_test rate_limiter_test.cpp)
+target_link_libraries(rate_limiter_test PRIVATE quorate::testing_core doctest::doctest)
+add_test(NAME rate_limiter_test COMMAND rate_limiter_test)
