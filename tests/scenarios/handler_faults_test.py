@@ -199,7 +199,8 @@ class Disputes(FaultCase):
             self.supervisor.replace(node, program=PROGRAM, RELEASE="random")
         add(self.node, PLAIN, 1)
         self.await_finding("undecided_dispute")
-        self.assertIn("must name a node", self.node.request("POST", "/programs/winner?node=n9").json()["message"])
+        unknown = self.node.request("POST", "/programs/winner?node=n9")
+        self.assertIn("must name a node", unknown.json()["message"])
         self.assertIn("that n3 can win", self.cli("program", "winner", "n3", code=3))
         for node in self.cluster.nodes[:2]:
             node.ok("POST", "/programs/winner?node=n3")

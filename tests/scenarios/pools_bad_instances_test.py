@@ -43,7 +43,8 @@ class Probes(unittest.TestCase):
 
 class Handlers(unittest.TestCase):
     def test_a_stuck_singleton_moves_and_doctor_names_its_node(self):
-        cluster = self.enterContext(PoolCluster(2, settings='pools = [{ name = "writer", handler-timeout = 1s }]'))
+        settings = 'pools = [{ name = "writer", handler-timeout = 1s }]'
+        cluster = self.enterContext(PoolCluster(2, settings=settings))
         node = cluster.start_nodes()[0]
         self.addCleanup((cluster.path / "release").touch)
         holder = cluster.holder(node)["node"]

@@ -147,7 +147,8 @@ class CallersTest(unittest.TestCase):
 
     def test_a_call_is_authorized_before_its_instance_starts(self):
         for key, status in ("mine", 200), ("theirs", 403):
-            response = self.node.request("POST", "/pools/keyed/Work", {"id": key, "key": key}, identity="alice")
+            response = self.node.request("POST", "/pools/keyed/Work", {"id": key, "key": key},
+                                         identity="alice")
             self.assertEqual(response.status, status)
         self.assertNotIn("theirs", {line[0] for line in self.cluster.lines("validity")})
 
