@@ -335,10 +335,6 @@ transfer tls_stream::result_of(int returned) {
   }
 }
 
-void tls_stream::allow_abrupt_end() {
-  SSL_set_options(ssl_, SSL_OP_IGNORE_UNEXPECTED_EOF);
-}
-
 transfer tls_stream::read(char* to, std::size_t size) {
   if (state_ == state::shaking)
     shake_hands();
@@ -351,6 +347,10 @@ transfer tls_stream::read(char* to, std::size_t size) {
   flush();
   if (state_ == state::lost)
     return {transfer::outcome::failed};
+  // OpenSSL would take this end for an error, and then write nothing more.
+  if (char next = 0; allows_abrupt_end_ && SSL_has_pending(ssl_) == 0 &&
+                     ::recv(source_, &next, 1, MSG_PEEK | MSG_DONTWAIT) == 0)
+    return {transfer::outcome::closed};
   ERR_clear_error();
   const auto got = result_of(SSL_read(ssl_, to, static_cast<int>(std::min<std::size_t>(size, INT_MAX))));
   // With TLS 1.3 the one that dials has shaken hands before the other has looked at its certificate.

@@ -28,7 +28,7 @@ public:
   [[nodiscard]] transfer write(std::span<const iovec> pieces) override;
   [[nodiscard]] bool finish() override;
   void abort() override;
-  void allow_abrupt_end() override;
+  void allow_abrupt_end() override { allows_abrupt_end_ = true; }
   [[nodiscard]] bool ready() const override { return state_ == state::ready; }
   [[nodiscard]] bool holds() override {
     if (state_ == state::ready)
@@ -73,6 +73,7 @@ private:
   std::uint64_t version_ = 0;                     ///< by which the other end was last looked at
   int descriptor_;
   int source_;  ///< the same, or -1: nothing more is read or written
+  bool allows_abrupt_end_ = false;
   stream_side side_;
   tls_context::told refused_;
   tls_context::token_judge judge_;
