@@ -111,6 +111,7 @@ struct instance_counts {
   bool has_given_up = false;  ///< a singleton cannot run here, and none of its instances is valid
   bool has_ended = false;     ///< all its instances have exited
   std::string last_failure = {};
+  bool is_stuck = false;  ///< of virtual actors: see key_budget
   friend bool operator==(const instance_counts&, const instance_counts&) = default;
 };
 

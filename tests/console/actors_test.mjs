@@ -32,6 +32,7 @@ function sample(seconds, consumer) {
     programs: {
       program: "b2",
       queries: [],
+      slow_queries: [{actor: "orders", message: "Find", key: "o2", running_s: 7}],
       groups: [
         {
           keyspace: "shop",
@@ -43,6 +44,7 @@ function sample(seconds, consumer) {
           programs_differ: true,
           suspensions: [{actor: "orders", message: "Place", key: consumer}],
           disputes: [],
+          crashes: [{actor: "orders", message: "Pay", key: "o1", node: "n2"}],
           undecided: false,
           waits_for: [],
         },
@@ -74,10 +76,11 @@ export async function checkActorTables({page, check, expect, has, noFaults, atta
   await check("a keyspace that cannot run its actors is named", async () => {
     expect(await has("[data-keyspace-fault=sales]", "does not exist. Create it."), "the warning is missing");
   });
-  await check("differing programs and a suspended call are named", async () => {
+  await check("differing programs and the faults of handlers are named", async () => {
     expect(await has("[data-programs]", "n1 runs b2, n2 runs a1"), "the programs are missing");
     const fault = await cells("[data-handler-fault]");
-    expect(fault === `suspended after a crash|orders|Place|${attack}`, `the fault is ${fault}`);
+    const others = "crashed only on n2|orders|Pay|o1|query running for 7 s|orders|Find|o2";
+    expect(fault === `suspended after a crash|orders|Place|${attack}|${others}`, `the faults are ${fault}`);
   });
   await check("a consumer's name stays text", async () => {
     expect(await has("[data-consumer]", attack), "the name is missing");

@@ -21,9 +21,12 @@ struct errand {
   }
 };
 
+pool_definition default_tasks() {
+  return quorate::make_pool_worker<errand, Work, worker>("tasks", "errand", "worker");
+}
+
 struct errand_fixture {
-  explicit errand_fixture(const pool_definition& tasks =
-                              quorate::make_pool_worker<errand, Work, worker>("tasks", "errand", "worker"))
+  explicit errand_fixture(const pool_definition& tasks = default_tasks())
       : cluster{{},
                 make_workflow<errand>("errand"),
                 make_pool<worker>("worker", worker_function(log), {.nodes = {"n1"}, .concurrency = 8}),

@@ -27,9 +27,11 @@ auto keyed_function(const std::shared_ptr<work_log>& log) {
     if (context.key() == "broken")
       throw std::runtime_error{"no such device"};
     log->instances.push_back(context);
+    if (context.key() == "quits")
+      self->quit();
     const auto calls = std::make_shared<int>(0);
     return {[=](const Lookup& m) -> caf::result<Done> {
-              const Done done{context.node(), context.index(), context.token(), std::to_string(++*calls)};
+              Done done{context.node(), context.index(), context.token(), std::to_string(++*calls)};
               if (m.ms == -1)
                 throw std::runtime_error{"a bug"};
               if (m.ms == -2)
@@ -195,6 +197,9 @@ TEST_CASE("a failed, ended or stuck instance costs only its own calls") {
   const auto began = f.cluster.now();
   CHECK(outcome_of(f.cluster.call(f.keys, Lookup{"broken"})) == "not_executed no_instance");
   CHECK(f.cluster.now() - began < 1s);
+  const auto starts = f.log->instances.size();
+  CHECK(!f.cluster.call(f.keys, Lookup{"quits"}));
+  CHECK(f.log->instances.size() == starts + 1);
   CHECK(f.look("bob").token == other.token);
 }
 
@@ -245,6 +250,19 @@ TEST_CASE("instances that never exit limit further ones") {
   node.instances_exit = false;
   for (auto key = 0; key < 300; ++key)
     CHECK(node.call("ada", std::to_string(key)) == (key < 200 ? errc::ok : errc::overloaded));
+  CHECK(node.group.counts().is_stuck);
+}
+
+TEST_CASE("an instance that ends before its first call is not started again for that call") {
+  lone_partition node{1};
+  node.group.add({1, time_point::max(), "ada"}, {});
+  const auto instance = node.group.take({}).starts.at(0).instance;
+  node.group.started(instance, {});
+  node.group.exited(instance, "has quit", {}, {});
+  const auto todo = node.group.take({});
+  CHECK(todo.starts.empty());
+  CHECK(todo.results.at(0).code == errc::no_instance);
+  CHECK(node.group.counts().failures_in_a_row == 1);
 }
 
 TEST_CASE("a partition's lease is handed over before its tokens run out") {

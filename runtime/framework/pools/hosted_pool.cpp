@@ -49,6 +49,7 @@ pool_wire::Pool summary_of(std::span<const hosted_pool> units) {
   pool_wire::Pool sum;
   sum.set_name(pool.listed_name());
   sum.set_concurrency(pool.options.concurrency);
+  auto last_failed_at = long_ago;
   for (const auto& one : units) {
     sum.set_instances(sum.instances() + (one.term != 0 ? 1 : 0));
     sum.set_running(sum.running() + (one.is_open ? 1 : 0));
@@ -56,13 +57,16 @@ pool_wire::Pool summary_of(std::span<const hosted_pool> units) {
     sum.set_load(sum.load() + one.load);
     sum.set_completed(sum.completed() + one.completed);
     sum.set_restarts(sum.restarts() + one.earlier_failures + one.counts.failures);
-    if (!one.counts.last_failure.empty() && one.counts.failures_in_a_row >= sum.failures_in_a_row())
+    if (!one.counts.last_failure.empty() && one.failed_at >= last_failed_at) {
       sum.set_last_failure(one.counts.last_failure);
+      last_failed_at = one.failed_at;
+    }
     if (one.term == 0)
       continue;
-    sum.set_failures_in_a_row(std::max(sum.failures_in_a_row(), one.counts.failures_in_a_row));
-    sum.set_failed_calls_in_a_row(std::max(sum.failed_calls_in_a_row(), one.failed_calls_in_a_row));
+    sum.set_failures_in_a_row(one.counts.failures_in_a_row);
+    sum.set_stuck(one.counts.is_stuck);
   }
+  sum.set_failed_calls_in_a_row(units.front().failed_calls_in_a_row);
   return sum;
 }
 

@@ -24,7 +24,8 @@ struct hosted_pool {
   std::uint64_t terms = 0;
   std::size_t bytes = 0;           ///< of `load`
   std::uint32_t load_at_stop = 0;  ///< the calls that were open when the node began to stop, and still are
-  std::uint32_t failed_calls_in_a_row = 0;
+  std::uint32_t failed_calls_in_a_row = 0;             ///< the first partition counts for all
+  time_point failed_at = long_ago;                     ///< of its last instance that has failed
   std::map<std::uint64_t, std::uint32_t> killed = {};  ///< instance_counts::killed by term
   bool has_other_node = false;
   std::optional<time_point> starting_since = {};  ///< see hosted_pool_figures::is_starting

@@ -64,9 +64,12 @@ public:
 
   /// The error for a call that has got no seat.
   [[nodiscard]] failure refusal() const;
+  /// Whether so many instances have not ended that no further one starts.
+  [[nodiscard]] bool is_stuck() const;
+
+  std::uint32_t failures_in_a_row = 0;  ///< of any partition's instances
 
 private:
-  [[nodiscard]] bool is_stuck() const;
   /// Returns null if this user may evict nothing.
   [[nodiscard]] const occupant* victim_for(std::string_view user) const;
 

@@ -17,6 +17,11 @@ constexpr std::size_t ended_keys_max = 1'024;
 /// Deadlines that are closer together share a scan of all calls.
 constexpr duration call_time_resolution = std::chrono::milliseconds{2};
 
+failure failed_start(std::string_view pool, const std::string& why) {
+  return {errc::no_instance,
+          "the new instance of " + quoted(pool) + " for this key " + why + "; the call was not executed"};
+}
+
 }  // namespace
 
 // --- keys ----------------------------------------------------------------------------------------
@@ -92,6 +97,7 @@ void key_group::start_instance(std::uint32_t index, time_point now) {
   if (token_offset_ >= limits::partition_tokens)
     return stop(now);
   one.serial = starts_++;
+  one.has_had_call = false;
   one.token_offset = token_offset_;
   set_phase(index, phase::starting, now + pool_.options.handler_timeout);
   effects_.starts.push_back({{index, one.serial}, one.token_offset, one.key});
@@ -116,13 +122,10 @@ void key_group::retire(std::uint32_t index, time_point now) {
 void key_group::vacate(std::uint32_t index, const std::string& why) {
   auto& one = entries_[index];
   // Another start would probably fail too, so the caller decides about that.
-  const auto was_starting = one.state == phase::starting;
+  const auto was_starting = is_starting(one);
   for (auto left = was_starting ? one.calls.size() : one.open; left > 0; --left) {
     effects_.fail(one.calls.front(),
-                  was_starting ? failure{errc::no_instance,
-                                         "the instance of " + quoted(pool_.name) + " for this key " + why +
-                                             " while it was starting; the call was not executed"}
-                               : interrupted_call(pool_.name, why));
+                  was_starting ? failed_start(pool_.name, why) : interrupted_call(pool_.name, why));
     remove_call(one.calls.front());
   }
   if (one.token_offset == token_offset_)
@@ -145,7 +148,7 @@ void key_group::kill(std::uint32_t index, const std::string& why) {
 
 void key_group::count_failure(const std::string& why) {
   ++counts_.failures;
-  ++counts_.failures_in_a_row;
+  ++budget_->failures_in_a_row;
   counts_.last_failure = printable(why.substr(0, failure_text_bytes_max));
 }
 
@@ -157,7 +160,7 @@ void key_group::exited(instance_id instance, const std::string& why, const std::
     return budget_->count_ending(-1);
   }
   // An instance may end itself once it has responded.
-  if (one->state == phase::starting || (one->state == phase::running && (one->open > 0 || !detail.empty())))
+  if (is_starting(*one) || (one->state == phase::running && (one->open > 0 || !detail.empty())))
     count_failure(detail.empty() ? why : why + ": " + detail);
   vacate(instance.index, why);
 }
@@ -211,6 +214,7 @@ void key_group::deliver(std::uint32_t index, time_point now) {
       continue;
     }
     ++one.open;
+    one.has_had_call = true;
     call.is_open = true;
     call.since = now;
     check_at_ = std::min<time_point>(check_at_, now + pool_.options.handler_timeout);
@@ -225,7 +229,7 @@ void key_group::finished(std::uint64_t call, errc code, payload body, time_point
     return;
   auto& one = entries_[found->second.index];
   if (code == errc::ok || code == errc::precondition_failed) {
-    counts_.failures_in_a_row = 0;
+    budget_->failures_in_a_row = 0;
     one.handler_time = recent_average(one.handler_time, now - found->second.since);
   }
   effects_.results.push_back({call, call_fate::finished, code, std::move(body)});
@@ -299,13 +303,15 @@ key_group::effects key_group::take(time_point now) {
     const auto index = alarms_.begin()->second;
     if (entries_[index].state == phase::starting)
       count_failure("did not start within handler-timeout");
-    kill(index, "has exceeded handler-timeout");
+    kill(index, "did not start within handler-timeout");
   }
   // NOLINTNEXTLINE(modernize-loop-convert): a review may add to the list
   for (std::size_t next = 0; next < changed_.size(); ++next)
     review(changed_[next], now);
   changed_.clear();
   counts_.killed = static_cast<std::uint32_t>(killed_.size());
+  counts_.failures_in_a_row = budget_->failures_in_a_row;
+  counts_.is_stuck = budget_->is_stuck();
   counts_.has_given_up = counts_.is_closed && present_ == 0;
   counts_.has_ended = counts_.has_given_up && killed_.empty();
   return std::exchange(effects_, {});

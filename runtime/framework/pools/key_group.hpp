@@ -44,7 +44,8 @@ private:
   struct entry {
     std::string key;
     phase state = phase::unused;
-    std::uint32_t open = 0;  ///< the first ones of `calls` have been delivered
+    bool has_had_call = false;  ///< of its current instance
+    std::uint32_t open = 0;     ///< the first ones of `calls` have been delivered
     std::uint64_t serial = 0;
     std::uint64_t token_offset = 0;
     std::vector<std::uint64_t> calls = {};
@@ -63,6 +64,11 @@ private:
 
   [[nodiscard]] std::uint32_t find_or_add(std::string_view key);
   [[nodiscard]] entry* current(instance_id instance);
+  /// Also true for an instance that has ended before it could get the call that has started it.
+  [[nodiscard]] static bool is_starting(const entry& one) {
+    return one.state == phase::starting ||
+           (one.state == phase::running && !one.has_had_call && !one.calls.empty());
+  }
   void set_phase(std::uint32_t index, phase next, time_point alarm = time_point::max());
   void release_seat(entry& one);
   /// Does what is due for a key whose calls or instance have changed.

@@ -2,7 +2,6 @@
 #include "runtime/framework/pools/pool_directory.hpp"
 
 #include "runtime/framework/pools/broadcast_table.hpp"
-#include "runtime/members/feature_level.hpp"
 
 namespace quorate {
 
@@ -49,7 +48,8 @@ std::variant<pool_queue*, failure> pool_directory::find(const actor_envelope& ca
   if (partitions == nullptr)
     return plain;
   if (level < virtual_actors_level)
-    return failure{errc::not_spoken, level_required("A virtual actor", virtual_actors_level)};
+    return failure{errc::not_spoken,
+                   "Virtual actors need feature level 9. Upgrade all nodes, then raise the level."};
   if (!call.key || call.key->size() > limits::virtual_key_bytes_max)
     return failure{errc::invalid_command, "A call of the virtual actors " + quoted(call.actor) +
                                               " needs a key of at most " +

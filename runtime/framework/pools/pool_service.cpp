@@ -132,10 +132,11 @@ void pool_service::take_result(channel_result result) {
   bytes_ -= call.bytes;
   if (result.fate == call_fate::finished) {
     ++pool.completed;
+    auto& failed_calls = units_[pool.unit - pool.partition].failed_calls_in_a_row;
     if (result.code == errc::unknown_outcome)
-      ++pool.failed_calls_in_a_row;
+      ++failed_calls;
     else if (result.code == errc::ok || result.code == errc::precondition_failed)
-      pool.failed_calls_in_a_row = 0;
+      failed_calls = 0;
   }
   auto& session = sessions_.at(call.router);
   if (session.boot() != call.router_boot)
@@ -165,6 +166,8 @@ void pool_service::take_change(const instance_reports::change& change, out& o) {
     pool.starting_since.reset();
   if (pool.starting_since && !pool.is_singleton() && counts.failures > pool.counts.failures)
     o.send_now(setup_.self, pool_start_failed{pool.known->name});
+  if (counts.failures > pool.counts.failures)
+    pool.failed_at = o.now();
   pool.counts = counts;
   pool.is_open = pool.is_open && !counts.is_closed;
   const auto lease_now = setup_.shared->lease_clock(o.now());

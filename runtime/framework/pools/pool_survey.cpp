@@ -37,7 +37,7 @@ pool_wire::Survey survey_of(const pool_queues& pools, const pool_channels& chann
     auto& entry = *survey.add_pools();
     entry.set_name(pool.name());
     entry.set_singleton(!pool.partition() && pool.is_singleton() == true);
-    entry.set_virtual_actors(pool.partition().has_value());
+    entry.set_partitions(pool.partition() ? key_partitions : 0);
     entry.set_balancer(pool.policy_name());
     entry.set_waiting(static_cast<std::uint32_t>(pool.waiting_calls()));
     for (const auto id : pool.nodes()) {

@@ -63,6 +63,7 @@ metric_facts full() {
       {"", 0, nullptr,
        std::make_shared<program_status>(program_status{std::make_shared<wire::ProgramState>()})});
   f.pools.hosted = {{"billing", {.is_singleton = true, .leases = 1}},
+                    {"sessions", {.is_virtual = true, .keys = 7}},
                     {"renderer", {.running = 4, .load = 3}}};
   f.pools.routed["renderer"].results = {{errc::ok, 5}, {errc::no_instance, 2}};
   measures_board roles;

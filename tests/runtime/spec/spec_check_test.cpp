@@ -28,7 +28,8 @@ const std::string every_key = R"(cluster {
   keyspaces = [{ name = "a", shards = 5, replicas = 1, machine = "services", protocol = "paxos" },
                { name = "b", shards = "auto" }]
   pools = [{ name = "p", nodes = ["n*"], instances = 2, balancer = "random", balancer-options { seed = 6 },
-             concurrency = 3, detached = true, user = "alice", drain = 7s, handler-timeout = 8s, lease = 9s }]
+             concurrency = 3, detached = true, user = "alice", drain = 7s, handler-timeout = 8s, lease = 9s,
+             idle = 11s, keys-max = 12, cancel-abandoned = true }]
   replace_after = 90s, replace_empty = true, access = "users", insecure = true
   allowed-origins = ["https://app.example.com"]
   timeouts { request = 6s, heartbeat = 50ms, suspect = 2s, rules = 3s, replace-empty = 40s, split-after = 70s,

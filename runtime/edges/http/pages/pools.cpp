@@ -4,7 +4,6 @@
 #include "runtime/edges/http/pages/actor_messages.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
 #include "runtime/framework/effects/effect_admin.hpp"
-#include "runtime/framework/pools/key_partitions.hpp"
 #include "runtime/framework/replicated/actor_request.hpp"
 #include "runtime/framework/replicated/pool_interface.hpp"
 #include "runtime/gateway/edge_backend.hpp"
@@ -62,12 +61,12 @@ http_answer pool_survey_answer(const data_backend& node, std::string_view body) 
                                  {"balancer", pool.balancer()},
                                  {"waiting", pool.waiting()},
                                  {"nodes", nlohmann::ordered_json::array()}};
-    if (pool.virtual_actors())
-      entry["partitions"] = key_partitions;
+    if (pool.partitions() > 0)
+      entry["partitions"] = pool.partitions();
     if (const auto* own = node.find_pool(pool.name()))
       entry["messages"] = pool_messages_json(*own);
     for (const auto& one : pool.nodes())
-      entry["nodes"].push_back(pool_node_json(one, pool.virtual_actors()));
+      entry["nodes"].push_back(pool_node_json(one, pool.partitions() > 0));
     page["pools"].push_back(std::move(entry));
   }
   // A failure's text is any bytes.
