@@ -118,6 +118,7 @@ TEST_CASE("a running handler sees its cancellation and its deadline, and its res
     CHECK(!f.cluster.call(f.cluster.pool<patient>("patient", 1s), Lookup{"k", 2'000}));
     CHECK(f.seen->statuses.at(1).should_stop());
     CHECK(!f.seen->statuses.at(1).is_cancelled());
+    f.cluster.run_for(2s);  // CAF cannot free an actor that still awaits a response
   }
 }
 
