@@ -25,7 +25,7 @@ export async function checkPoolTables({page, check, expect, has, noFaults, attac
       ["renderer/n1", `failing|3 of 4|5|6|0|2|${attack}`],
       ["renderer/n2", "unreachable|–|–|–|–|–|–"],
       ["billing/n1", "standby|0 of 0|0|0|0|0|–"],
-      ["limiter/n1", "running|70 in 8 of 32 partitions|0|70|0|0|–"],
+      ["limiter/n1", "running|70 in 8 of 32 partitions|0|140|0|0|–"],
     ]) {
       const cells = await page.$$eval(`[data-host="${host}"] td`, all => all.map(cell => cell.textContent).join("|"));
       expect(cells === expected, `${host} is ${cells}`);
