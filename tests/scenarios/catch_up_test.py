@@ -83,8 +83,11 @@ class CatchUp(unittest.TestCase):
         values = fill(n1, "/kv/k", count)
         # A stop flushes the state, and the next start truncates the log.
         restart(cluster.nodes[:2])
-        for node in cluster.nodes[:2]:
-            wait_until("the log to be truncated", lambda: metric(node, "log_first_index") > 20)
+        # An acceptor forgets its votes only while the log moves on. With them, n3 would need no snapshot.
+        beyond = metric(n1, "log_durable_index") + 20
+        with steady_writes(n1):
+            for node in cluster.nodes[:2]:
+                wait_until("the log to be truncated", lambda: metric(node, "log_first_index") > beyond)
         restart(cluster.nodes[:2], **slow)
         (cluster.path / "slow").touch()
         return values
