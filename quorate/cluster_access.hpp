@@ -221,9 +221,7 @@ public:
   template <class Pool>
   [[nodiscard]] typename Pool::handle pool(const std::string& name,
                                            std::chrono::milliseconds timeout = std::chrono::seconds{30}) {
-    using handle = typename Pool::handle;
-    return caf::actor_cast<handle>(find_or_spawn_pool(
-        name, system_.message_types<handle>(), detail::pool_handle<Pool, handle>::operations(name), timeout));
+    return pool<Pool>(name, timeout, std::stop_token{});
   }
   /// The same with a new handle, whose calls are cancelled once a stop is requested. Those that have not started get
   /// `not_executed` with the cause "cancelled". A running handler can see the request, and its response is still returned.

@@ -94,6 +94,11 @@ namespace detail {
 /// Makes an instance's first behavior skip the calls that are cancelled or late when it gets to them.
 void guard_calls(caf::behavior& behavior, std::shared_ptr<instance_state> state);
 
+template <class Pool, class Message>
+inline constexpr bool has_pool_key = requires(const Message& message) {
+  Pool::key(message);
+};
+
 template <class Pool, class Response, class Message>
 void add_pool_message(pool_definition& pool, std::type_identity<caf::result<Response>(Message)>) {
   auto& handler = pool.messages.handlers.emplace_back();
@@ -103,7 +108,7 @@ void add_pool_message(pool_definition& pool, std::type_identity<caf::result<Resp
   handler.response_type = describe<Response>();
   if constexpr (protobuf_message<Message>)
     handler.prototype = &Message::default_instance();
-  if constexpr (requires(const Message& message) { Pool::key(message); })
+  if constexpr (has_pool_key<Pool, Message>)
     handler.key_of = [](std::string_view bytes) {
       const auto message = decode_compatible<Message>(bytes);
       return message ? message_key<Pool>(*message) : std::nullopt;
@@ -133,10 +138,6 @@ void add_pool_messages(pool_definition& pool, std::type_identity<caf::typed_acto
   (add_pool_message<Pool>(pool, std::type_identity<Signatures>{}), ...);
 }
 
-template <class Pool, class Message>
-inline constexpr bool has_pool_key = requires(const Message& message) {
-  Pool::key(message);
-};
 template <class Pool, class Handle>
 inline constexpr bool has_all_keys = false;
 template <class Pool, class... Responses, class... Messages>

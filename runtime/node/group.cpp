@@ -148,12 +148,15 @@ void group::start(node_identity& who) {
     const auto wrong = known->check_options(options);
     return wrong ? "does not take these options of " + name + ": " + wrong->message : "";
   };
-  r.barriers_max = [own = node_.ordering, find = node_.find_protocol](const std::string& name) {
-    const auto* known = name == own->name ? own : find ? find(name) : nullptr;
+  const auto protocol_named = [own = node_.ordering, find = node_.find_protocol](const std::string& name) {
+    return name == own->name ? own : find ? find(name) : nullptr;
+  };
+  r.barriers_max = [protocol_named](const std::string& name) {
+    const auto* known = protocol_named(name);
     return known == nullptr ? std::size_t{1} : known->barriers_max;
   };
-  r.announces_lazily = [own = node_.ordering, find = node_.find_protocol](const std::string& name) {
-    const auto* known = name == own->name ? own : find ? find(name) : nullptr;
+  r.announces_lazily = [protocol_named](const std::string& name) {
+    const auto* known = protocol_named(name);
     return known != nullptr && known->announces_lazily;
   };
   r.machine = machine;

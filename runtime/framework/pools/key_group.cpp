@@ -14,8 +14,6 @@ namespace {
 
 /// Then the token is raised, so that they can be forgotten.
 constexpr std::size_t ended_keys_max = 1'024;
-/// Deadlines that are closer together share a scan of all calls.
-constexpr duration call_time_resolution = std::chrono::milliseconds{2};
 
 failure failed_start(std::string_view pool, const std::string& why) {
   return {errc::no_instance,
@@ -175,7 +173,8 @@ void key_group::add(const arrival& call, time_point now) {
   auto& one = entries_[index];
   if (one.calls.size() - one.open >= limits::key_queue_calls_max)
     return effects_.fail(call.call,
-                         {errc::overloaded, "1,024 calls wait for the instance of " + quoted(pool_.name) +
+                         {errc::overloaded, std::to_string(limits::key_queue_calls_max) +
+                                                " calls wait for the instance of " + quoted(pool_.name) +
                                                 " for this key; the call was not executed"});
   if (!one.seat)
     one.seat = budget_->take(call.user, *this, index, now);
@@ -249,7 +248,7 @@ void key_group::check_call_times(time_point now) {
     else
       next = std::min(next, at);
   }
-  check_at_ = std::max(next, now + call_time_resolution);
+  check_at_ = std::max(next, now + deadline_resolution);
   for (const auto id : late) {
     const auto found = calls_.find(id);
     if (found == calls_.end())

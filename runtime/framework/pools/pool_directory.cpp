@@ -57,4 +57,22 @@ std::variant<pool_queue*, failure> pool_directory::find(const actor_envelope& ca
   return (*partitions)[partition_of_key(*call.key)];
 }
 
+std::map<std::string, routed_pool_figures> pool_directory::figures(time_point now,
+                                                                   duration suspect_after) const {
+  std::map<std::string, routed_pool_figures> all;
+  for (const auto& [name, pool] : queues) {
+    auto& sum = all[pool.name()];
+    sum.waiting += pool.waiting_calls();
+    sum.open += pool.open_calls();
+    sum.repeats += pool.figures.repeats;
+    sum.time += pool.figures.time;
+    for (const auto& [code, count] : pool.figures.results)
+      sum.results[code] += count;
+    sum.runs_nowhere =
+        sum.runs_nowhere ||
+        (pool.watched_since && now - *pool.watched_since >= suspect_after && !pool.has_running_instance(now));
+  }
+  return all;
+}
+
 }  // namespace quorate

@@ -25,6 +25,9 @@ public:
   /// `level` is the cluster's feature level.
   [[nodiscard]] std::variant<pool_queue*, failure> find(const actor_envelope& call, bool is_broadcast,
                                                         std::uint32_t level);
+  /// By pool. One runs nowhere once it has been watched for `suspect_after` without an instance.
+  [[nodiscard]] std::map<std::string, routed_pool_figures> figures(time_point now,
+                                                                   duration suspect_after) const;
 
   pool_queues queues;
 

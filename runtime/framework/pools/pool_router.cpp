@@ -14,11 +14,7 @@ namespace {
 constexpr timer_tag pool_router_alarm{1};
 /// A node that stops, or misses other nodes, returns the calls that have had no instance for this long.
 constexpr duration unserved_for_max = std::chrono::milliseconds{400};
-constexpr duration survey_time_max = std::chrono::milliseconds{500};
-constexpr std::size_t surveys_max = 1'024;
 constexpr duration client_remembered_for = std::chrono::minutes{1};
-/// Deadlines that are closer together share a scan of all calls.
-constexpr duration expiry_resolution = std::chrono::milliseconds{2};
 
 failure node_is_stopping() {
   return {errc::shutting_down, "this node is stopping; the call was not executed"};
@@ -117,7 +113,7 @@ void pool_router::cancel(const admitted_calls& msg, const pool_cancellation& can
            (cancelled.ids.empty() || std::ranges::binary_search(cancelled.ids, call.id)) &&
            call.user == msg.user && (cancelled.is_explicit || call.pool->cancels_abandoned());
   };
-  for (auto& [name, pool] : pools_)
+  for (auto& [name, pool] : directory_.queues)
     for (const auto& call : pool.remove_waiting_if(is_meant))
       fail(call, cancelled_call(), now);
   for (auto& [node, channel] : channels_)
@@ -152,7 +148,7 @@ void pool_router::on(node_id from, const channel_results& msg, out& o) {
     for (auto& sent : channel.restart(msg.service_boot))
       lose(from, std::move(sent), "has restarted", o.now());
   if (channel.hear(msg, o.now()) || !was_known)
-    for (auto& [name, pool] : pools_)
+    for (auto& [name, pool] : directory_.queues)
       pool.refresh(from, o.now());
   for (const auto& result : msg.list)
     if (auto sent = channel.settle(result))
@@ -266,7 +262,7 @@ void pool_router::on(node_id, const pool_router_view& msg, out& o) {
   auto advertised = advertised_pools(*view_->record);
   for (const auto& [name, nodes] : advertised)
     directory_.add(name);
-  for (auto& [name, pool] : pools_) {
+  for (auto& [name, pool] : directory_.queues) {
     std::map<node_id, pool_channel*> nodes;
     const auto& listed = advertised[pool.listed_name()];
     for (const auto node : listed)
@@ -286,14 +282,14 @@ void pool_router::on(node_id, const service_drains& msg, out& o) {
 }
 
 void pool_router::on(node_id, const pool_start_failed& msg, out& o) {
-  auto& pool = pools_.at(msg.pool);
+  auto& pool = directory_.queues.at(msg.pool);
   use(pool, o.now());
   pool.watched_since = pool.watched_since.value_or(o.now());
   finish_turn(o);
 }
 
 void pool_router::on(node_id, const client_backlog& msg, out& o) {
-  for (auto& [name, pool] : pools_) {
+  for (auto& [name, pool] : directory_.queues) {
     if (msg.is_full)
       pool.hold(msg.client);
     else
@@ -303,30 +299,15 @@ void pool_router::on(node_id, const client_backlog& msg, out& o) {
 }
 
 void pool_router::on(node_id, const survey_pools& msg, out& o) {
-  if (!view_ || surveys_.size() >= surveys_max) {
+  if (!view_ || !surveys_.add(msg.id, o.now())) {
     replies_.list.push_back({msg.id, view_ ? errc::overloaded : errc::not_founded,
                              payload{"this node cannot list the pools at the moment"}});
   } else {
-    surveys_.push_back({msg.id, o.now()});
-    for (auto& [name, pool] : pools_)
+    for (auto& [name, pool] : directory_.queues)
       pool.use(o.now());
     poll_at_ = o.now();
   }
   finish_turn(o);
-}
-
-void pool_router::answer_surveys(time_point now) {
-  std::erase_if(surveys_, [&](const survey& asked) {
-    const auto is_heard = [&](node_id node) { return channels_.at(node).heard_at() >= asked.asked_at; };
-    const auto is_complete = [&](const auto& pool) {
-      return std::ranges::all_of(pool.second.nodes(), is_heard);
-    };
-    if (now < asked.asked_at + survey_time_max && !std::ranges::all_of(pools_, is_complete))
-      return false;
-    const auto found = survey_of(pools_, channels_, *view_->record, asked.asked_at);
-    replies_.list.push_back({asked.id, errc::ok, payload{found.SerializeAsString()}});
-    return true;
-  });
 }
 
 // --- time ----------------------------------------------------------------------------------------
@@ -339,7 +320,7 @@ void pool_router::on(timer_tag, out& o) {
 void pool_router::poll(time_point now) {
   abandon_silent(now);
   auto is_in_use = false;
-  for (auto& [name, pool] : pools_) {
+  for (auto& [name, pool] : directory_.queues) {
     if (!pool.is_in_use(now))
       continue;
     is_in_use = true;
@@ -408,7 +389,7 @@ void pool_router::return_rest_of_rounds(time_point now) {
   const auto is_returned = [this](const routed_call& call) {
     return !call.may_have_run && !call.is_part_of_broadcast() && is_round_returned(call);
   };
-  for (auto& [name, pool] : pools_)
+  for (auto& [name, pool] : directory_.queues)
     for (const auto& call : pool.remove_waiting_if(is_returned))
       fail(call, round_was_returned(), now);
   has_returned_call_ = false;
@@ -421,7 +402,7 @@ void pool_router::expire(time_point now) {
       next = std::min(next, call.deadline);
     return call.deadline <= now;
   };
-  for (auto& [name, pool] : pools_)
+  for (auto& [name, pool] : directory_.queues)
     for (const auto& call : pool.remove_waiting_if(is_late))
       fail(call,
            pool.has_ready_node(call.lacking)
@@ -432,24 +413,11 @@ void pool_router::expire(time_point now) {
   for (auto& [node, channel] : channels_)
     for (auto& sent : channel.abandon_if([&](const sent_call& one) { return is_late(one.call); }))
       lose(node, std::move(sent), "has not responded by the deadline", now);
-  expire_at_ = std::max(next, now + expiry_resolution);
+  expire_at_ = std::max(next, now + deadline_resolution);
 }
 
 void pool_router::show_figures(time_point now) {
-  std::map<std::string, routed_pool_figures> all;
-  for (const auto& [name, pool] : pools_) {
-    auto& sum = all[pool.name()];
-    sum.waiting += pool.waiting_calls();
-    sum.open += pool.open_calls();
-    sum.repeats += pool.figures.repeats;
-    sum.time += pool.figures.time;
-    for (const auto& [code, count] : pool.figures.results)
-      sum.results[code] += count;
-    sum.runs_nowhere =
-        sum.runs_nowhere || (pool.watched_since && now - *pool.watched_since >= setup_.suspect_after &&
-                             !pool.has_running_instance(now));
-  }
-  setup_.shared->show_routed(std::move(all));
+  setup_.shared->show_routed(directory_.figures(now, setup_.suspect_after));
 }
 
 void pool_router::finish_turn(out& o) {
@@ -461,7 +429,7 @@ void pool_router::finish_turn(out& o) {
   if (has_returned_call_)
     return_rest_of_rounds(now);
   auto due = std::min(expire_at_, poll_at_);
-  for (auto& [name, pool] : pools_) {
+  for (auto& [name, pool] : directory_.queues) {
     if (pool.waiting_calls() == 0)
       continue;
     for (const auto& [call, why] : pool.dispatch(now, o.prng()))
@@ -471,9 +439,9 @@ void pool_router::finish_turn(out& o) {
   for (auto& [node, channel] : channels_)
     if (auto calls = channel.take(now))
       o.send_now(node, std::move(*calls));
-  answer_surveys(now);
-  if (!surveys_.empty())
-    due = std::min(due, surveys_.front().asked_at + survey_time_max);
+  if (view_)
+    surveys_.answer(directory_.queues, channels_, *view_->record, now, replies_);
+  due = std::min(due, surveys_.due());
 
   for (auto& [number, results] : std::exchange(results_, {})) {
     results.client = number;
@@ -500,7 +468,7 @@ void pool_router::finish_turn(out& o) {
 void pool_router::verify() const {
   std::size_t waiting = 0;
   std::size_t open = 0;
-  for (const auto& [name, pool] : pools_) {
+  for (const auto& [name, pool] : directory_.queues) {
     pool.verify();
     waiting += pool.waiting_calls();
     open += pool.open_calls();

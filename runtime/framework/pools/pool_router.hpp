@@ -51,10 +51,6 @@ private:
     bool stays = false;       ///< see pool_requests
     bool is_awaited = false;  ///< a drain waits until it has left
   };
-  struct survey {
-    token id;
-    time_point asked_at{};
-  };
 
   void admit(const admitted_calls& msg, const pool_request& request, time_point now);
   void enqueue(routed_call call, time_point now);
@@ -83,7 +79,6 @@ private:
   /// No waiting call, of any pool, may overtake one of its round that is returned later.
   void return_rest_of_rounds(time_point now);
   void expire(time_point now);
-  void answer_surveys(time_point now);
   void show_figures(time_point now);
   /// Ends every handler: sends what is ready, and sets the timer.
   void finish_turn(out& o);
@@ -92,10 +87,9 @@ private:
   shared_view view_;        ///< null until the first arrives
   pool_channels channels_;  ///< never erased, because their numbers must go on
   pool_directory directory_{*setup_.shared};
-  pool_queues& pools_ = directory_.queues;
   broadcast_table broadcasts_;
   std::map<std::uint64_t, client> clients_;
-  std::vector<survey> surveys_;
+  pool_surveys surveys_;
   stage stage_ = stage::serving;
 
   std::uint64_t arrivals_ = 0;

@@ -22,6 +22,9 @@
 
 namespace quorate {
 
+/// Deadlines that are closer together share a scan of all calls.
+inline constexpr duration deadline_resolution = std::chrono::milliseconds{2};
+
 /// A pool of this node's program or config file.
 struct known_pool {
   std::string name;

@@ -8,19 +8,12 @@
 
 namespace quorate {
 
-std::map<std::string, std::vector<node_id>> advertised_pools(const wire::Epoch& record) {
-  std::map<std::string, std::vector<node_id>> pools;
-  if (record.level() < pools_level)
-    return pools;
-  for (const auto& [id, node] : nodes_in(record))
-    for (const auto& entry : node->protocols())
-      if (entry.starts_with(pool_entry_prefix))
-        if (auto& nodes = pools[entry.substr(pool_entry_prefix.size())];
-            nodes.size() < limits::pool_nodes_max)
-          nodes.push_back(id);
-  return pools;
-}
+namespace {
 
+constexpr duration survey_time_max = std::chrono::milliseconds{500};
+constexpr std::size_t surveys_max = 1'024;
+
+/// A node counts as reachable if it has been heard since `asked_at`.
 pool_wire::Survey survey_of(const pool_queues& pools, const pool_channels& channels,
                             const wire::Epoch& record, time_point asked_at) {
   const auto nodes = nodes_in(record);
@@ -53,6 +46,47 @@ pool_wire::Survey survey_of(const pool_queues& pools, const pool_channels& chann
               [](const auto& left, const auto& right) { return left.name() < right.name(); });
   }
   return survey;
+}
+
+}  // namespace
+
+std::map<std::string, std::vector<node_id>> advertised_pools(const wire::Epoch& record) {
+  std::map<std::string, std::vector<node_id>> pools;
+  if (record.level() < pools_level)
+    return pools;
+  for (const auto& [id, node] : nodes_in(record))
+    for (const auto& entry : node->protocols())
+      if (entry.starts_with(pool_entry_prefix))
+        if (auto& nodes = pools[entry.substr(pool_entry_prefix.size())];
+            nodes.size() < limits::pool_nodes_max)
+          nodes.push_back(id);
+  return pools;
+}
+
+bool pool_surveys::add(token id, time_point now) {
+  if (waiting_.size() >= surveys_max)
+    return false;
+  waiting_.push_back({id, now});
+  return true;
+}
+
+void pool_surveys::answer(const pool_queues& pools, const pool_channels& channels, const wire::Epoch& record,
+                          time_point now, client_replies& replies) {
+  std::erase_if(waiting_, [&](const request& asked) {
+    const auto is_heard = [&](node_id node) { return channels.at(node).heard_at() >= asked.asked_at; };
+    const auto is_complete = [&](const auto& pool) {
+      return std::ranges::all_of(pool.second.nodes(), is_heard);
+    };
+    if (now < asked.asked_at + survey_time_max && !std::ranges::all_of(pools, is_complete))
+      return false;
+    const auto found = survey_of(pools, channels, record, asked.asked_at);
+    replies.list.push_back({asked.id, errc::ok, payload{found.SerializeAsString()}});
+    return true;
+  });
+}
+
+time_point pool_surveys::due() const {
+  return waiting_.empty() ? time_point::max() : waiting_.front().asked_at + survey_time_max;
 }
 
 }  // namespace quorate
