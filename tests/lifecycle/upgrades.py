@@ -133,17 +133,24 @@ def upgrade_actor_events(earlier: Path) -> None:
 
 
 def upgrade_pools(earlier: Path) -> None:
-    """The earlier release's client calls a pool and a singleton throughout. No call runs twice."""
+    """The earlier release's client calls a pool and a singleton throughout. No call runs twice.
+
+    The new program also has virtual actors, which start only with the new level.
+    """
     calls = ("client-work", "client-again", "client-write")
     with PoolCluster(tls=False) as cluster:
         cluster.start(program=earlier / ACTOR_NODE, POOLS="process")
         client = cluster.spawn("client", earlier / ACTOR_NODE, POOLS="client", **cluster.client_environment())
         cluster.wait_for_calls(*calls)
         for node, build in rollout(cluster.nodes, earlier):
-            node.stop().start(program=build / ACTOR_NODE, POOLS="process").wait_until_ready()
+            node.stop().start(program=build / ACTOR_NODE, POOLS="process", POOLS_KEYS="1").wait_until_ready()
             wait_until(f"a write through {node.name}", lambda: cluster.write(node) == "ok")
             cluster.wait_for_calls(*calls)
+            assert {cluster.call(one, "keyed/Work")[1] for one in cluster.nodes} == {"rejected"}
+        assert not cluster.lines("validity")
         raise_level(cluster, earlier)
+        for node in cluster.nodes:
+            cluster.holder(node, "keyed", key=node.name)
         cluster.wait_for_calls(*calls)
         cluster.stop_callers(client)
         for node in cluster.nodes:

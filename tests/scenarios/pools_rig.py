@@ -89,12 +89,13 @@ class PoolCluster(Cluster):
     def write(self, node: Node) -> str:
         return self.call(node, "writer/Write")[1]
 
-    def holder(self, node: Node) -> Any:
-        """The singleton's `node` and `token`, once it responds through this node."""
+    def holder(self, node: Node, pool: str = "writer", **fields: str) -> Any:
+        """The `node` and `token` of a singleton or a key's instance, once it responds through this node."""
         def response() -> Any:
-            result = node.request("POST", "/pools/writer/Work?timeout_ms=2000", {"id": self.new_id()})
+            body = {"id": self.new_id(), **fields}
+            result = node.request("POST", f"/pools/{pool}/Work?timeout_ms=2000", body)
             return result.status == 200 and result.json()
-        return wait_until("the singleton", response)
+        return wait_until(f"an instance of {pool}", response)
 
     def lines(self, file: str) -> Lines:
         path = self.path / file

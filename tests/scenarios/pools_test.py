@@ -20,20 +20,24 @@ sys.path[:0] = [str(ROOT / "samples/python"), str(ROOT / "tests/released")]
 import quorate  # noqa: E402
 from archived_cluster import ArchivedCluster  # noqa: E402
 
+SHORT_LEASES = 'pools = [{ name = "writer", lease = 2s }, { name = "keyed", lease = 2s }]'
+
 
 class FullDiskTest(unittest.TestCase):
     @in_private_mounts
-    def test_calls_are_served_and_a_singleton_keeps_its_lease(self) -> None:
-        settings = (f"limits {{ disk-reserve = {RESERVE_MIB << 20} }}\n"
-                    'pools = [{ name = "writer", lease = 2s }]')
+    def test_calls_are_served_and_leases_are_kept(self) -> None:
+        settings = f"limits {{ disk-reserve = {RESERVE_MIB << 20} }}\n{SHORT_LEASES}"
         cluster = self.enterContext(PoolCluster(1, settings=settings, tls=False))
         mount_small_disks(cluster, cluster.nodes)
-        [node] = cluster.start_nodes()
+        [node] = cluster.start_nodes(POOLS_KEYS="1")
+        before = cluster.holder(node, "keyed", key="active")
         filler = fill_disk(node)
         wait_until("a full disk", lambda: node.request("PUT", "/kv/a", "1").status == 507)
         self.assertEqual(cluster.call(node, "worker/Work", 60_000)[1], "ok")
         time.sleep(2.5)  # Longer than the lease.
         self.assertEqual(cluster.holder(node)["node"], "n1")
+        self.assertEqual(cluster.holder(node, "keyed", key="active"), before)
+        self.assertEqual(cluster.holder(node, "keyed", key="new")["node"], "n1")
         self.assertNotEqual(cluster.write(node), "ok")
         filler.unlink()
         wait_until("a write", lambda: cluster.write(node) == "ok")
@@ -204,16 +208,20 @@ class ClusterTest(unittest.TestCase):
                          {(200, True), (429, False)})
 
     def test_tokens_grow_across_a_restore_and_a_forced_recovery(self) -> None:
-        cluster = self.enterContext(PoolCluster(1, settings='pools = [{ name = "writer", lease = 2s }]',
-                                                tls=False))
-        [node] = cluster.start_nodes()
-        tokens = [cluster.holder(node)["token"]]
+        cluster = self.enterContext(PoolCluster(1, settings=SHORT_LEASES, tls=False))
+        [node] = cluster.start_nodes(POOLS_KEYS="1")
+        tokens: dict[str, list[int]] = {"writer": [], "keyed": []}
+
+        def add_tokens(node: Node) -> None:
+            for pool, seen in tokens.items():
+                seen.append(int(cluster.holder(node, pool, key="ada")["token"]))
 
         def start(node: Node, *options: str) -> None:
-            node.start(*options, program=PROGRAM, POOLS="process").wait_until_ready()
-            tokens.append(cluster.holder(node)["token"])
+            node.start(*options, program=PROGRAM, POOLS="process", POOLS_KEYS="1").wait_until_ready()
+            add_tokens(node)
             wait_until("a fenced write", lambda: cluster.write(node) == "ok")
 
+        add_tokens(node)
         (cluster.path / "backup").write_bytes(node.ok("GET", "/snapshot?timeout_ms=60000").body)
         start(node.stop())  # The backup does not know this token.
         start(node.wipe(), "--restore=backup")
@@ -221,7 +229,8 @@ class ClusterTest(unittest.TestCase):
                        input=b"demo\n", capture_output=True, env=os.environ | {"POOLS": "process"},
                        timeout=TIMEOUT_SECONDS)
         start(node)
-        self.assertEqual(tokens, sorted(set(tokens)))
+        for seen in tokens.values():
+            self.assertEqual(seen, sorted(set(seen)))
 
     def test_pools_begin_at_level_8(self) -> None:
         cluster = self.enterContext(ArchivedCluster(BUILD, "9d0d5fa/raft-stopped"))
