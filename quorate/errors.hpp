@@ -26,7 +26,7 @@ enum class request_error : std::uint8_t {
   /// object was destroyed. It is safe to send again.
   not_executed,
   /// The command may or may not have been executed. It may still be, but never after a later command of the
-  /// same sender. quorate/node.hpp has the one exception.
+  /// same sender (in a keyspace: with the same routing key). quorate/node.hpp has the one exception.
   unknown_outcome,
 };
 
