@@ -268,6 +268,19 @@ public:
   [[nodiscard]] caf::expected<run_page> list_runs(const std::string& name, const std::string& keyspace,
                                                   const run_filter& filter);
 
+  /// Sends `control`, such as a cancel_run or a retry_run, to each run that `filter` selects, with that run's key. Returns how
+  /// many have accepted it. It skips a run that rejects it, and ends at any other error. It blocks like `call`.
+  template <class Flow, class Control>
+  [[nodiscard]] caf::expected<std::size_t> control_runs(const std::string& name, const run_filter& filter,
+                                                        Control control) {
+    const auto runs = workflow<Flow>(name);
+    return for_each_run(name, keyspace_for<Flow>(), filter, [&](const std::string& key) {
+      control.key = key;
+      const auto run = call(runs, control);
+      return run ? caf::error{} : run.error();
+    });
+  }
+
   /// Makes `worker` handle the workflow's tasks of one type, as requests `(Task, event_info)` that return Result. An error
   /// other than `not_executed` counts as one failure of the task; see also `reject_task`. Otherwise it is like `consume_async`.
   template <class Flow, class Task, class Result = void, class Receiver>
@@ -461,6 +474,9 @@ private:
   }
   caf::actor find_or_spawn(const std::string& name, std::set<std::string> signatures,
                            std::vector<handle_operation> operations, const std::string& keyspace);
+  [[nodiscard]] caf::expected<std::size_t>
+  for_each_run(const std::string& name, const std::string& keyspace, run_filter filter,
+               const std::function<caf::error(const std::string& key)>& send);
   caf::actor find_or_spawn_pool(const std::string& name, std::set<std::string> signatures,
                                 std::vector<handle_operation> operations, std::chrono::milliseconds timeout,
                                 const std::stop_token& stop = {});

@@ -62,6 +62,14 @@ struct task_options {
   std::optional<flow_duration> timeout = {};
 };
 
+/// Settings of `flow::call` and `flow::call_all`.
+struct call_options {
+  std::optional<flow_duration> timeout = {};
+  /// Cancels the called run once the step stops waiting for it: when the calling run is cancelled or terminated, or at the
+  /// timeout. A run that this call has not started is left alone. It needs feature level 9.
+  bool cancel_abandoned = false;
+};
+
 class flow;
 
 namespace detail {
@@ -104,7 +112,8 @@ using received_t =
 
 /// The second argument of a workflow's `run`. A run may have 1,000 steps, where each question and task counts, and 1 MiB of
 /// input, results and received signals. After a cancellation, the open or next `receive`, `sleep`, `perform` or `call` throws
-/// `quorate::cancelled`, once. A question is never interrupted, so the run always knows what it has to undo.
+/// `quorate::cancelled`, once. A question is never interrupted, so the run always knows what it has to undo. The run then
+/// has room for 2,000 steps in all, and for another 1 MiB. A step that would exceed the usual limits throws `cancelled` too.
 class flow {
 public:
   explicit flow(flow_steps& steps) : steps_(steps) {}
@@ -140,20 +149,31 @@ public:
   }
 
   /// Starts a run of the workflow of this name, unless its key has one, and waits for its end. Without a result, the step
-  /// fails with the run's reason. A timeout or a cancellation does not end that run.
+  /// fails with the run's reason. A timeout or a cancellation does not end that run, unless `call_options` say so.
   template <class Flow>
   step_result<detail::result_t<Flow>> call(std::string_view name, const detail::input_t<Flow>& input,
                                            std::optional<flow_duration> timeout = {}) {
+    return call<Flow>(name, input, call_options{timeout});
+  }
+  /// The same with options. Name their type in the call, because braces alone are a timeout.
+  template <class Flow, std::same_as<call_options> Options>
+  step_result<detail::result_t<Flow>> call(std::string_view name, const detail::input_t<Flow>& input,
+                                           const Options& options) {
     return std::move(
-        exchange<Flow, detail::result_t<Flow>>(step_kind::call, name, &input, 1, timeout).front());
+        exchange<Flow, detail::result_t<Flow>>(step_kind::call, name, &input, 1, options).front());
   }
   /// The same for several runs at once.
   template <class Flow>
   std::vector<step_result<detail::result_t<Flow>>> call_all(std::string_view name,
                                                             const std::vector<detail::input_t<Flow>>& inputs,
                                                             std::optional<flow_duration> timeout = {}) {
+    return call_all<Flow>(name, inputs, call_options{timeout});
+  }
+  template <class Flow, std::same_as<call_options> Options>
+  std::vector<step_result<detail::result_t<Flow>>>
+  call_all(std::string_view name, const std::vector<detail::input_t<Flow>>& inputs, const Options& options) {
     return exchange<Flow, detail::result_t<Flow>>(step_kind::call, name, inputs.data(), inputs.size(),
-                                                  timeout);
+                                                  options);
   }
 
   /// Returns the oldest signal of this type that the run has not received yet. With several types, it returns a
@@ -199,6 +219,13 @@ public:
 
   // The functions below are no steps, so a release may add and remove calls of them.
 
+  /// After `perform_all` or `call_all` has thrown `cancelled`: the results that its items had by then, in their order. The others
+  /// have timed out, and may still take effect. It is empty if the step had not begun. Result is that of the step.
+  template <class Result = void>
+  [[nodiscard]] std::vector<step_result<Result>> interrupted_results() {
+    return results_of<Result>(steps_.interrupted_outcomes());
+  }
+
   /// Sets a text of up to 1,024 bytes that clients see with the run, such as "unpaid".
   void set_status(std::string_view text) { steps_.set_status(text); }
   /// How long the run and its result are kept after its end: by default 7 days, and at most 10 years. Until then its key
@@ -242,9 +269,9 @@ private:
   }
 
   template <class Value>
-  std::vector<step_result<Value>> results_of(const step_request& wanted) {
+  std::vector<step_result<Value>> results_of(const std::vector<step_outcome>& outcomes) {
     std::vector<step_result<Value>> results;
-    for (const auto& outcome : steps_.take(wanted)) {
+    for (const auto& outcome : outcomes) {
       if (!outcome.succeeded)
         results.emplace_back(outcome.timed_out, std::string{outcome.timed_out ? "timed out" : outcome.body});
       else if constexpr (std::is_void_v<Value>)
@@ -257,22 +284,23 @@ private:
 
   template <class Class, class Value, class Message>
   std::vector<step_result<Value>> exchange(step_kind kind, std::string_view actor, const Message* messages,
-                                           std::size_t count, std::optional<flow_duration> timeout) {
+                                           std::size_t count, const call_options& options) {
     const auto encode = [&](std::size_t item) { return detail::message_for<Class>(actor, messages[item]); };
-    return results_of<Value>({kind,
-                              actor,
-                              {message_name<Message>()},
-                              count,
-                              std::ref(encode),
-                              detail::result_name<Value>(),
-                              in_ms(timeout)});
+    return results_of<Value>(steps_.take({.kind = kind,
+                                          .target = actor,
+                                          .types = {message_name<Message>()},
+                                          .count = count,
+                                          .encode = std::ref(encode),
+                                          .result_type = detail::result_name<Value>(),
+                                          .timeout_ms = in_ms(options.timeout),
+                                          .cancels_abandoned = options.cancel_abandoned}));
   }
 
   template <class Class, class Question>
   auto ask_each(std::string_view actor, const Question* questions, std::size_t count,
                 std::optional<flow_duration> timeout) {
     detail::check_can_be_asked<Class, Question>();
-    return exchange<Class, response_t<Class, Question>>(step_kind::ask, actor, questions, count, timeout);
+    return exchange<Class, response_t<Class, Question>>(step_kind::ask, actor, questions, count, {timeout});
   }
 
   template <class Result, class Task>
@@ -280,16 +308,16 @@ private:
                                                 const task_options& options) {
     static_assert(std::is_void_v<Result> || std::is_arithmetic_v<Result> || caf::has_type_id_v<Result>,
                   "quorate: add the task's result type to QUORATE_MESSAGES");
-    return results_of<Result>({step_kind::perform,
-                               {},
-                               {message_name<Task>()},
-                               count,
-                               event_encoder(tasks),
-                               detail::result_name<Result>(),
-                               in_ms(options.timeout),
-                               false,
-                               options.attempts_max,
-                               options.pause.count()});
+    return results_of<Result>(steps_.take({step_kind::perform,
+                                           {},
+                                           {message_name<Task>()},
+                                           count,
+                                           event_encoder(tasks),
+                                           detail::result_name<Result>(),
+                                           in_ms(options.timeout),
+                                           false,
+                                           options.attempts_max,
+                                           options.pause.count()}));
   }
 
   template <class... Signals>

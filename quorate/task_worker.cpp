@@ -11,7 +11,8 @@ namespace quorate {
 
 namespace {
 
-/// The receiver of a consumer's events. It responds to an event, which moves the cursor, only when the run has the outcome.
+/// The receiver of a consumer's events. It responds to an event, which moves the cursor, only when the run has the outcome,
+/// or does not wait for it.
 class task_relay : public caf::event_based_actor {
 public:
   task_relay(caf::actor_config& config, std::shared_ptr<backend> connection, std::string keyspace,
@@ -41,7 +42,7 @@ public:
   void on_exit() override { worker_.receiver = nullptr; }
 
 private:
-  static constexpr duration report_pause = std::chrono::milliseconds{500};
+  static constexpr duration retry_pause = std::chrono::milliseconds{500};
 
   caf::skippable_result begin(const caf::message& task) {
     if (task.size() != 2 || !task.match_element<event_info>(1))
@@ -54,16 +55,39 @@ private:
       return caf::make_error(caf::sec::request_receiver_down);
     const auto promise = std::make_shared<caf::response_promise>(make_response_promise());
     ++open_;
-    worker_.request(this, worker_.receiver, task, [this, info, promise](const auto& encoded) {
-      const auto error = encoded ? caf::error{} : encoded.error();
-      // The task is not at fault: its worker has gone, has the wrong signature, or could not pass it on.
-      if (error == caf::sec::request_receiver_down || error == caf::sec::unexpected_message ||
-          error == caf::sec::unexpected_response || error == request_error::not_executed)
-        return finish(*promise, error);
-      report(workflow_request(workflow_, workflow_messages::task_done, info.key, answer_for(info, encoded)),
-             promise);
-    });
+    effect_wire::Ticket ticket;
+    ticket.ParseFromString(info.task);
+    submit(task_check_request(workflow_, info.key.value_or(""), ticket),
+           [this, task, promise](const backend::response& response) {
+             if (response.code == errc::ok && is_task_abandoned(response.body.view()))
+               return finish(*promise, {});
+             if (is_worker_down_)
+               return finish(*promise, caf::make_error(caf::sec::request_receiver_down));
+             if (response.code != errc::ok)
+               return finish(*promise, error_of(response));
+             hand_to_worker(task, promise);
+           });
     return caf::delegated<caf::message>{};
+  }
+
+  void hand_to_worker(const caf::message& task, const std::shared_ptr<caf::response_promise>& promise) {
+    worker_.request(
+        this, worker_.receiver, task,
+        [this, info = task.get_as<event_info>(1), promise](const auto& encoded) {
+          const auto error = encoded ? caf::error{} : encoded.error();
+          // The task is not at fault: its worker has gone, has the wrong signature, or could not pass it on.
+          if (error == caf::sec::request_receiver_down || error == caf::sec::unexpected_message ||
+              error == caf::sec::unexpected_response || error == request_error::not_executed)
+            return finish(*promise, error);
+          submit(
+              workflow_request(workflow_, workflow_messages::task_done, info.key, answer_for(info, encoded)),
+              [this, promise](const backend::response& response) { finish(*promise, error_of(response)); });
+        });
+  }
+
+  [[nodiscard]] static caf::error error_of(const backend::response& response) {
+    return response.code == errc::ok ? caf::error{}
+                                     : detail::to_error({response.code, std::string{response.body.view()}});
   }
 
   [[nodiscard]] effect_wire::Answer answer_for(const event_info& info,
@@ -83,22 +107,20 @@ private:
     return answer;
   }
 
-  /// Repeats the command through an outage, which is cheaper than repeating the task.
-  void report(const actor_request& command, const std::shared_ptr<caf::response_promise>& promise) {
-    const auto reported = [this, command, promise](const backend::response& response) {
+  /// Repeats the request through an outage, which is cheaper than repeating the task. `then` gets the last response.
+  void submit(const actor_request& encoded, const std::function<void(const backend::response&)>& then) {
+    const auto answered = [this, encoded, then](const backend::response& response) {
       const auto code = response.code;
-      if (code == errc::ok)
-        return finish(*promise, {});
-      if (code == errc::forbidden || code == errc::invalid_command || code == errc::precondition_failed ||
-          code == errc::shutting_down || is_worker_down_)
-        return finish(*promise, detail::to_error({code, std::string{response.body.view()}}));
-      run_delayed(report_pause, [this, command, promise] { report(command, promise); });
+      if (code == errc::ok || code == errc::forbidden || code == errc::invalid_command ||
+          code == errc::precondition_failed || code == errc::shutting_down || is_worker_down_)
+        return then(response);
+      run_delayed(retry_pause, [this, encoded, then] { submit(encoded, then); });
     };
-    backend::request request{false, command.key, command.body, {}};
+    backend::request request{encoded.is_query, encoded.key, encoded.body, {}};
     if (!keyspace_.empty())
       request.shards = {.keyspace = keyspace_, .machine = std::string{actor_machine_name}};
-    request.done = [this, self = caf::actor{this}, reported](const backend::response& response) {
-      responses_.push(self, [reported, response] { reported(response); });
+    request.done = [this, self = caf::actor{this}, answered](const backend::response& response) {
+      responses_.push(self, [answered, response] { answered(response); });
     };
     connection_->submit({std::move(request)});
   }

@@ -194,6 +194,10 @@ std::vector<handle_operation> detail::with_run_operations(std::vector<handle_ope
   operations.push_back(run_operation<terminate_run>(name, names::terminate, with_reason));
   operations.push_back(run_operation<retry_run>(
       name, names::retry, [](const retry_run& message) { return control_with({}, message.resend); }));
+  const auto encode_erase = [name](const caf::message& content) {
+    return detail::apply_options(erase_run_request(name, content.get_as<erase_run>(0).key), content);
+  };
+  operations.push_back({caf::type_id_v<erase_run>, encode_erase, nullptr, false, &spawn_run_reporter});
   operations.push_back(run_operation<show_run>(name, names::show, [](const show_run&) {
     workflow_wire::Show show;
     show.set_with_steps(true);
@@ -240,6 +244,26 @@ caf::expected<run_page> cluster_access::list_runs(const std::string& name, const
     page.next = merged->has_next() ? std::optional{merged->next()} : std::nullopt;
   }
   return page;
+}
+
+caf::expected<std::size_t>
+cluster_access::for_each_run(const std::string& name, const std::string& keyspace, run_filter filter,
+                             const std::function<caf::error(const std::string& key)>& send) {
+  std::size_t accepted = 0;
+  for (;;) {
+    const auto page = list_runs(name, keyspace, filter);
+    if (!page)
+      return page.error();
+    for (const auto& run : page->runs) {
+      const auto error = send(run.key);
+      if (error && error_cause(error) != to_string(errc::precondition_failed))
+        return error;
+      accepted += error ? 0U : 1U;
+    }
+    if (!page->next)
+      return accepted;
+    filter.from = *page->next;
+  }
 }
 
 }  // namespace quorate

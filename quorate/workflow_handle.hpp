@@ -37,9 +37,10 @@ struct workflow_handle_type;
 
 template <class... Signatures, class Result>
 struct workflow_handle_type<caf::typed_actor<Signatures...>, Result> {
-  using type = caf::typed_actor<Signatures..., caf::result<Result>(await_run),
-                                caf::result<run_info>(show_run), caf::result<run_info>(cancel_run),
-                                caf::result<run_info>(retry_run), caf::result<run_info>(terminate_run)>;
+  using type =
+      caf::typed_actor<Signatures..., caf::result<Result>(await_run), caf::result<run_info>(show_run),
+                       caf::result<run_info>(cancel_run), caf::result<run_info>(retry_run),
+                       caf::result<run_info>(terminate_run), caf::result<run_info>(erase_run)>;
 };
 
 /// How a worker of one type of task is called.

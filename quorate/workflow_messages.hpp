@@ -89,6 +89,12 @@ struct terminate_run {
   std::string reason = {};
 };
 
+/// Erases an ended run before its retention is over, so that its key can start again, and returns it as it was. It needs
+/// `admin` and feature level 9.
+struct erase_run {
+  std::string key;
+};
+
 /// Selects runs for `cluster_access::list_runs`.
 struct run_filter {
   std::string prefix = {};                ///< of their keys; the user needs `read` for all keys with it
@@ -116,6 +122,7 @@ CAF_ADD_TYPE_ID(quorate_workflows, (quorate::show_run))
 CAF_ADD_TYPE_ID(quorate_workflows, (quorate::cancel_run))
 CAF_ADD_TYPE_ID(quorate_workflows, (quorate::retry_run))
 CAF_ADD_TYPE_ID(quorate_workflows, (quorate::terminate_run))
+CAF_ADD_TYPE_ID(quorate_workflows, (quorate::erase_run))
 CAF_END_TYPE_ID_BLOCK(quorate_workflows)
 
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::run_info)
@@ -124,3 +131,4 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::show_run)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::cancel_run)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::retry_run)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::terminate_run)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::erase_run)

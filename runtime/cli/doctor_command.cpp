@@ -227,7 +227,8 @@ int run_doctor(const invocation& args) {
   if (std::ranges::count(findings, program_checks::hang, &finding::check) > 0)
     std::erase_if(findings, [](const finding& one) { return one.check == "overload"; });
   std::ranges::move(diagnose_pools(settings, reports), std::back_inserter(findings));
-  std::ranges::move(diagnose_workflows(settings, reports), std::back_inserter(findings));
+  std::ranges::move(diagnose_workflows(settings, reports, milliseconds{args.number("--actor-delay-max")}),
+                    std::back_inserter(findings));
   for (const auto& change : pending_changes(reports))
     if (stuck.contains(change))
       findings.push_back(

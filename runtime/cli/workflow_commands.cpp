@@ -116,7 +116,7 @@ int run_workflow_show(const invocation& args) {
   const auto run = parse_object(response.body);
   table fields{{"FIELD", "VALUE"}, {"key", text_of(run, "key")}};
   for (const auto* name : {"status", "status_text", "reason", "version", "input", "result", "restarts",
-                           "waiting_signals", "cancel_requested"})
+                           "waiting_signals", "waiting_callers", "cancel_requested"})
     if (run.contains(name))
       fields.push_back({name, text_of(run, name)});
   fields.push_back({"started", time_field_text(run, "started_ms")});
@@ -186,22 +186,51 @@ nlohmann::json send_run_control(const invocation& args, const common& settings, 
       ask_workflow(args, settings, {"POST", "/" + std::string{args.chosen->name} + query}).body);
 }
 
-int run_workflow_control(const invocation& args) {
-  print_runs(args, {send_run_control(args, workflow_settings(args), args.text("key"))});
+/// Sends the chosen subcommand to one run, or with --all to those that the options select. Prints and returns the runs.
+std::vector<nlohmann::json> control_runs(const invocation& args, const std::string& default_statuses) {
+  if (args.has("key") == args.has("--all"))
+    throw std::invalid_argument{"give either the key of a run or --all"};
+  if (args.has("key") && (args.has("--status") || args.has("--prefix")))
+    throw std::invalid_argument{"--status and --prefix select runs for --all"};
+  // An unset variable of a script must not select every run.
+  if (args.has("--status") && args.text("--status").empty())
+    throw std::invalid_argument{"--status needs at least one status"};
+  const auto settings = workflow_settings(args);
+  std::vector<nlohmann::json> runs;
+  if (args.has("key")) {
+    runs.push_back(send_run_control(args, settings, args.text("key")));
+  } else {
+    const auto statuses = args.has("--status") ? args.text("--status") : default_statuses;
+    for (const auto& listed : fetch_runs(settings, args.segment("workflow"),
+                                         {{"status", statuses}, {"prefix", args.text("--prefix")}})) {
+      const auto key = text_of(listed, "key");
+      try {
+        runs.push_back(send_run_control(args, settings, key));
+      } catch (const refused& e) {
+        // The run may have ended since it was listed.
+        if (e.error != "precondition_failed")
+          throw;
+        print_note("skipped " + quorate::quoted(key) + ": " + e.what());
+      }
+    }
+  }
+  print_runs(args, runs);
+  return runs;
+}
+
+int run_workflow_end(const invocation& args) {
+  control_runs(args, "running,stopped");
+  return done;
+}
+
+int run_workflow_erase(const invocation& args) {
+  control_runs(args, "completed,failed,cancelled,terminated");
   return done;
 }
 
 int run_workflow_retry(const invocation& args) {
-  if (args.has("key") == args.has("--all"))
-    throw std::invalid_argument{"give either the key of a run or --all"};
-  const auto settings = workflow_settings(args);
-  auto runs = args.has("--all") ? fetch_runs(settings, args.segment("workflow"), {{"status", "stopped"}})
-                                : std::vector<nlohmann::json>(1);
-  for (auto& run : runs)
-    run = send_run_control(args, settings, args.has("--all") ? text_of(run, "key") : args.text("key"));
-  print_runs(args, runs);
-  const auto stopped =
-      std::ranges::count_if(runs, [](const auto& run) { return text_of(run, "status") == "stopped"; });
+  const auto stopped = std::ranges::count_if(
+      control_runs(args, "stopped"), [](const auto& run) { return text_of(run, "status") == "stopped"; });
   if (stopped > 0)
     print_note(count_text(static_cast<std::uint64_t>(stopped), "run") + " stopped again");
   return stopped > 0 ? failed : done;
@@ -246,15 +275,14 @@ void add_workflow_commands(command& root) {
   const auto key = text_value("key", "Key of the run");
   const auto body = text_value("body", "The message as JSON, or - for standard input").required();
   const auto reason = text_value("--reason", "Text that is stored with the run");
+  const auto status = text_value("--status", "Only runs with one of these comma-separated statuses")
+                          .suggest("running stopped completed failed cancelled terminated");
+  const auto prefix = text_value("--prefix", "Only runs whose key begins with this");
   auto& group =
       root.add("workflow", "Start, inspect and control the runs of workflows", "quorate workflow list");
   group.add_data("list", "List the workflows, or the runs of one",
                  "quorate workflow list checkout --status=stopped",
-                 {name,
-                  text_value("--status", "Only runs with one of these comma-separated statuses")
-                      .suggest("running stopped completed failed cancelled terminated"),
-                  text_value("--prefix", "Only runs whose key begins with this"),
-                  number_value("--limit", "Print at most this many runs").between(1)},
+                 {name, status, prefix, number_value("--limit", "Print at most this many runs").between(1)},
                  run_workflow_list);
   group.add_data("show", "Print a run and its steps", "quorate workflow show checkout o1",
                  {name.required(), key.required()}, run_workflow_show);
@@ -269,14 +297,19 @@ void add_workflow_commands(command& root) {
                  "quorate workflow result checkout o1 --timeout=10m", {name.required(), key.required()},
                  run_workflow_result);
   group.add_data("cancel", "Ask a run to undo its work and end", "quorate workflow cancel checkout o1",
-                 {name.required(), key.required(), reason}, run_workflow_control);
+                 {name.required(), key, flag("--all", "Cancel every unfinished run"), status, prefix, reason},
+                 run_workflow_end);
   group.add_data("retry", "Continue stopped runs", "quorate workflow retry checkout --all",
-                 {name.required(), key, flag("--all", "Retry every stopped run"),
+                 {name.required(), key, flag("--all", "Retry every stopped run"), status, prefix,
                   flag("--resend", "Also repeat the open questions and tasks, which may take effect twice")},
                  run_workflow_retry);
-  group.add_data("terminate", "End a run at once, without undoing its work",
-                 "quorate workflow terminate checkout o1", {name.required(), key.required(), reason},
-                 run_workflow_control);
+  group.add_data(
+      "terminate", "End a run at once, without undoing its work", "quorate workflow terminate checkout o1",
+      {name.required(), key, flag("--all", "Terminate every unfinished run"), status, prefix, reason},
+      run_workflow_end);
+  group.add_data(
+      "erase", "Erase an ended run, so that its key can start again", "quorate workflow erase checkout o1",
+      {name.required(), key, flag("--all", "Erase every ended run"), status, prefix}, run_workflow_erase);
   group.add_data(
       "check", "List the unfinished runs that the answering nodes' program cannot replay",
       "quorate workflow check checkout",

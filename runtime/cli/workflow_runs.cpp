@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/cli/workflow_runs.hpp"
 
+#include "runtime/cli/output.hpp"
 #include "runtime/cli/verbs.hpp"
 
 #include <algorithm>
+#include <set>
 
 namespace quorate::cli {
 
@@ -12,9 +14,13 @@ namespace {
 constexpr std::uint64_t runs_per_page_max = 1'000;
 constexpr std::size_t diagnosed_runs_max = 10;  ///< for each workflow and keyspace
 
+std::string workflow_arguments(const common& settings, const std::string& workflow) {
+  return workflow + (settings.keyspace.empty() ? "" : " --keyspace=" + settings.keyspace);
+}
+
 void check_stopped_runs(const common& settings, const std::string& workflow, std::vector<finding>& findings) {
   const auto runs = fetch_runs(settings, workflow, {{"status", "stopped"}}, diagnosed_runs_max + 1);
-  const auto arguments = workflow + (settings.keyspace.empty() ? "" : " --keyspace=" + settings.keyspace);
+  const auto arguments = workflow_arguments(settings, workflow);
   for (std::size_t i = 0; i < runs.size(); ++i) {
     const auto is_named = i < diagnosed_runs_max;
     findings.push_back({"workflow_stopped", "",
@@ -25,6 +31,37 @@ void check_stopped_runs(const common& settings, const std::string& workflow, std
                                        " with the key or --all. quorate workflow terminate gives the run up."
                                  : "List them with quorate workflow list " + arguments + " --status=stopped.",
                         false, settings.keyspace});
+  }
+}
+
+bool has_slow_consumer(const std::vector<node_report>& reports, const std::string& keyspace,
+                       const std::string& workflow, std::chrono::milliseconds lag_min) {
+  for (const auto& report : reports)
+    for (const auto& group : list_of(report.actors, "groups"))
+      for (const auto& consumer : list_of(group, "consumers"))
+        if (text_of(group, "keyspace") == keyspace && text_of(consumer, "actor") == workflow &&
+            consumer.value("lag_ms", std::int64_t{0}) >= lag_min.count())
+          return true;
+  return false;
+}
+
+/// A consumer that is going to get a task lags by at least the task's age. \pre none lags by nearly `delay_max`
+void check_unserved_tasks(const common& settings, const std::string& workflow,
+                          std::chrono::milliseconds delay_max, std::vector<finding>& findings) {
+  const auto waited_ms = std::to_string(std::max<std::int64_t>(delay_max.count(), 1));
+  std::set<std::string> steps;
+  for (const auto& run : fetch_runs(settings, workflow, {{"task_waited_ms", waited_ms}}, runs_per_page_max)) {
+    const auto step = run.value("waiting", nlohmann::json::object());
+    if (steps.size() == diagnosed_runs_max || !steps.insert(text_of(step, "step")).second)
+      continue;
+    findings.push_back(
+        {"workflow_tasks", "",
+         "the run \"" + text_of(run, "key") + "\" of the workflow " + workflow + " has waited for " +
+             span_text(step.value("waited_ms", std::uint64_t{0}) / 1000) + " in " + text_of(step, "step") +
+             ", and no worker is going to get that task",
+         "Start a worker for this type. If one runs, it has missed the task: run quorate workflow retry " +
+             workflow_arguments(settings, workflow) + " --resend with the key.",
+         true, settings.keyspace});
   }
 }
 
@@ -62,7 +99,8 @@ std::vector<std::string> keyspaces_of_workflow(const nlohmann::json& workflow,
   return names;
 }
 
-std::vector<finding> diagnose_workflows(common settings, const std::vector<node_report>& reports) {
+std::vector<finding> diagnose_workflows(common settings, const std::vector<node_report>& reports,
+                                        std::chrono::milliseconds delay_max) {
   const auto source = std::ranges::find_if(reports, [](const node_report& report) {
     return report.responded() && report.view.value("majority", false) && !report.actors.is_null();
   });
@@ -73,9 +111,10 @@ std::vector<finding> diagnose_workflows(common settings, const std::vector<node_
     try {
       request();
     } catch (const std::runtime_error& e) {
-      // Below the feature level of workflows, and on nodes of earlier releases, there are no runs.
+      // Below the feature level of workflows there are no runs, and nodes of earlier releases lack a route or a parameter.
       const auto* refusal = dynamic_cast<const refused*>(&e);
-      if (refusal == nullptr || (refusal->code != not_found && refusal->error != "not_spoken"))
+      if (refusal == nullptr ||
+          (refusal->code != not_found && refusal->error != "not_spoken" && refusal->error != "bad_parameter"))
         findings.push_back({"unchecked", "", "the runs of " + subject + " were not checked: " + e.what(),
                             "Run quorate doctor again, as a user who may read them.", true});
     }
@@ -88,7 +127,11 @@ std::vector<finding> diagnose_workflows(common settings, const std::vector<node_
     for (const auto& keyspace : keyspaces_of_workflow(workflow, source->keyspace_listing)) {
       settings.keyspace = keyspace;
       const auto name = text_of(workflow, "name");
-      check("the workflow " + name, [&] { check_stopped_runs(settings, name, findings); });
+      check("the workflow " + name, [&] {
+        check_stopped_runs(settings, name, findings);
+        if (!has_slow_consumer(reports, keyspace, name, delay_max / 2))
+          check_unserved_tasks(settings, name, delay_max, findings);
+      });
     }
   return findings;
 }

@@ -17,8 +17,9 @@ namespace quorate::cli {
 [[nodiscard]] std::vector<std::string> keyspaces_of_workflow(const nlohmann::json& workflow,
                                                              const nlohmann::json& listing);
 
-/// Names the stopped runs. Sends no request if no node has actors.
+/// Names the stopped runs, and those with a task that has waited for `delay_max` and that no worker will get. Sends no request if no node has actors.
 [[nodiscard]] std::vector<finding> diagnose_workflows(common settings,
-                                                      const std::vector<node_report>& reports);
+                                                      const std::vector<node_report>& reports,
+                                                      std::chrono::milliseconds delay_max);
 
 }  // namespace quorate::cli

@@ -52,19 +52,47 @@ function usePolled(path) {
   return got.path === path ? got : {};
 }
 
-/** @type {(root: string, key: string, verb: "Cancel" | "Retry", effect: string) => unknown} */
+/** @type {(root: string, key: string, verb: "Cancel" | "Retry" | "Erase", effect: string) => unknown} */
 function control(root, key, verb, effect) {
   const dialog = {
     title: `${verb} the run ${cut(keyText(key), 60)}`,
     button: `${verb} the run`,
-    danger: verb === "Cancel",
+    danger: verb !== "Retry",
     children: html`<p>${effect}</p>`,
     async run() {
       const run = await ask(`${root}/${verb.toLowerCase()}?key=${percentEncoded(key)}`, {method: "POST"});
-      return `The status of the run is now "${run.status}".`;
+      return verb === "Erase" ? "The run is erased." : `The status of the run is now "${run.status}".`;
     },
   };
   return html` <${Quiet} act=${() => openDialog(dialog)}>${verb}<//>`;
+}
+
+/** @type {(root: string, query: string, verb: "Cancel" | "Retry", selection: string) => unknown} */
+function controlAll(root, query, verb, selection) {
+  const dialog = {
+    title: `${verb} all runs of this list`,
+    button: `${verb} the runs`,
+    danger: verb === "Cancel",
+    children: html`<p>This concerns ${selection}, on all pages. Keep this tab open until it has finished.</p>`,
+    async run() {
+      let accepted = 0;
+      for (let from = ""; from !== null; ) {
+        const page = await ask(`${root}/runs?limit=1000&from=${from}&${query}`);
+        for (const run of page.runs) {
+          try {
+            await ask(`${root}/${verb.toLowerCase()}?key=${percentEncoded(keyOf(run))}`, {method: "POST"});
+            accepted += 1;
+          } catch (error) {
+            // The run may have ended since it was listed.
+            if (/** @type {{status?: number}} */ (error).status !== 412) throw error;
+          }
+        }
+        from = page.next;
+      }
+      return `Runs that have accepted it: ${accepted}.`;
+    },
+  };
+  return html` <${Quiet} act=${() => openDialog(dialog)}>${verb} all<//>`;
 }
 
 /** @param {Step} step */
@@ -89,6 +117,7 @@ function RunSteps({root, runKey, mayChange}) {
     <p>
       ${!run.ended_ms && control(root, runKey, "Cancel", "The run is asked to undo its work and end.")}
       ${mayChange && run.status === "stopped" && control(root, runKey, "Retry", "The run continues from its last step.")}
+      ${mayChange && run.ended_ms && control(root, runKey, "Erase", "The run and its result are erased, and its key can start again.")}
     </p>
     <${Table} look="actors" head=${["Step", "Began", "#Waited", "Outcome"]} none="The run has no steps.">
       ${(run.steps ?? []).map(
@@ -146,12 +175,17 @@ export function Workflows({workflows, view, mayChange}) {
     setFilter({root: form.get("root"), status: form.get("status"), prefix: form.get("prefix")});
   }
   const query = `status=${status}&prefix=${percentEncoded(encode(prefix))}`;
+  const selection = prefix ? `the ${status} runs whose key begins with "${prefix}"` : `all ${status} runs`;
   return html`<section>
       <form class="ask" onChange=${filter} onSubmit=${filter}>
         <${Select} label="Workflow" name="root" options=${places} now=${root} />
         <${Select} label="Status" name="status" options=${[["", "any"], ...statuses.map(one => [one])]} now=${status} />
         <${Field} label="Key begins with" name="prefix" />
       </form>
+      <p id="all-runs">
+        ${mayChange && ["running", "stopped"].includes(status) && controlAll(root, query, "Cancel", selection)}
+        ${mayChange && status === "stopped" && controlAll(root, query, "Retry", selection)}
+      </p>
     </section>
     <${RunList} key=${root + query} root=${root} query=${query} mayChange=${mayChange} />`;
 }

@@ -1669,20 +1669,48 @@ class Workflow:
         """Ends a run at once, without undoing its work. Needs `admin`."""
         return self._described(self._cluster._json("POST", self._run_path("/terminate", key, reason=reason)))
 
+    def erase(self, key: str | bytes) -> dict[str, Any]:
+        """Erases an ended run, so that its key can start again, and returns it as it was. Needs `admin`."""
+        return self._described(self._cluster._json("POST", self._run_path("/erase", key)))
+
+    def cancel_all(self, status: str | Iterable[str] = ("running", "stopped"), prefix: str | bytes = "", *,
+                   reason: str = "") -> int:
+        """Cancels the runs with this status and prefix one by one, and returns their number."""
+        return self._control_all(status, prefix, lambda key: self.cancel(key, reason))
+
+    def retry_all(self, status: str | Iterable[str] = "stopped", prefix: str | bytes = "", *,
+                  resend: bool = False) -> int:
+        """The same for `retry`."""
+        return self._control_all(status, prefix, lambda key: self.retry(key, resend=resend))
+
+    def _control_all(self, status: str | Iterable[str], prefix: str | bytes,
+                     control: Callable[[str | bytes], object]) -> int:
+        accepted = 0
+        for run in self.runs(status, prefix):
+            try:
+                control(run["key"])
+                accepted += 1
+            except Refused as refused:
+                if refused.status != 412:  # The run may have ended since it was listed.
+                    raise
+        return accepted
+
     def serve(self, task_type: str, consumer: str, handler: Callable[[Event], object], *,
               stop: threading.Event | None = None, worker: str | None = None, handler_timeout: float = 300.0,
-              concurrency: int = 1) -> None:
-        """Runs a worker: calls `handler` at least once for each task of this type, and reports its result.
+              concurrency: int = 1, attempts_max: int = 0) -> None:
+        """Runs a worker: calls `handler` for each awaited task of this type, and reports its result.
 
         An Exception counts as one failed attempt, and TaskRejected fails the step at once. The options are
-        those of `Actor.consume`, but tasks of one run may be handled concurrently.
+        those of `Actor.consume`, but tasks of one run may be handled concurrently. A task that has crashed or
+        blocked `attempts_max` workers counts as one failed attempt too.
         """
         if not callable(handler):
             raise TypeError(f"the handler must be a function that takes an Event, not {handler!r}")
         stop = stop or threading.Event()
         with contextlib.closing(_TaskHandler(self._cluster, self._path("/tasks"), handler, stop)) as tasks:
             self._actor.consume(consumer, task_type, tasks.handle, stop=stop, worker=worker,
-                                handler_timeout=handler_timeout, concurrency=concurrency)
+                                handler_timeout=handler_timeout, concurrency=concurrency,
+                                attempts_max=attempts_max)
 
 
 class _TaskHandler:
@@ -1700,6 +1728,8 @@ class _TaskHandler:
     def handle(self, event: Event) -> object:
         if not event.task:
             return None  # The run has published it as an ordinary event.
+        if self._is_abandoned(event.task):
+            return None
         try:
             result = self.handler(event)
             if isinstance(result, Coroutine):
@@ -1725,18 +1755,29 @@ class _TaskHandler:
     def _without_result(event: Event, kind: str, reason: str) -> str:
         return json.dumps({"task": event.task, kind: reason.encode(errors="replace").decode()[:250]})
 
+    def _is_abandoned(self, task: str) -> bool:
+        path = self.path + "?task=" + urllib.parse.quote(task)
+        try:
+            return bool(self._ask("GET", path, None, "a task is not begun yet")["abandoned"])
+        except Refused as refused:
+            if refused.status not in (405, 414, 431):
+                raise
+            return False  # The node is of an earlier release, or a proxy refuses so long a key.
+
     def _send(self, report: str) -> None:
-        """Repeats the report through an outage, which is harmless and cheaper than repeating the task."""
+        self._ask("POST", self.path, report, "a task's outcome is not reported yet")
+
+    def _ask(self, method: str, path: str, body: str | None, warning: str) -> Any:
+        """Repeats the request through an outage, which is harmless and cheaper than repeating the task."""
         client = self.clients.setdefault(threading.get_ident(), self.cluster._copy())
         while True:
             try:
-                client._parse(client._ask("POST", self.path, report, _BUILT_IN, False), False)
-                return
+                return client._parse(client._ask(method, path, body, _BUILT_IN, False), False)
             except (Unreachable, Refused) as failure:
                 is_final = isinstance(failure, Refused) and failure.status != 507  # A full disk is an outage.
                 if is_final or self.stop.wait(_WORKER_RETRY_SECONDS):
                     raise
-                _log.warning("quorate: a task's outcome is not reported yet: %s", failure)
+                _log.warning("quorate: %s: %s", warning, failure)
 
 
 @dataclasses.dataclass

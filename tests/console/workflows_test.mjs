@@ -11,7 +11,11 @@ export async function checkWorkflows({page, check, expect, has, noFaults, attack
   await page.evaluate(
     async responses => {
       const usual = window.fetch;
-      window.fetch = async (path, options) => (path in responses ? Response.json(responses[path]) : usual(path, options));
+      window.posted = [];
+      window.fetch = async (path, options) => {
+        if (options?.method === "POST") window.posted.push(path);
+        return path in responses ? Response.json(responses[path]) : usual(path, options);
+      };
       const {html, render} = await import("/console/preact-htm.js");
       const {Workflows} = await import("/console/workflows.js");
       const props = {workflows: [{name: "w", keyspace: "k"}], view: {keyspaces: []}, mayChange: true};
@@ -20,6 +24,11 @@ export async function checkWorkflows({page, check, expect, has, noFaults, attack
     {
       "/keyspaces/k/workflows/w/runs?limit=25&from=&status=&prefix=": {runs: [run], next: null},
       "/keyspaces/k/workflows/w/run?key=%ff%26": {...run, steps: [asked, open]},
+      "/keyspaces/k/workflows/w/retry?key=%ff%26": run,
+      "/keyspaces/k/workflows/w/runs?limit=25&from=&status=stopped&prefix=": {runs: [run], next: "62"},
+      "/keyspaces/k/workflows/w/runs?limit=1000&from=&status=stopped&prefix=": {runs: [run], next: "62"},
+      "/keyspaces/k/workflows/w/runs?limit=1000&from=62&status=stopped&prefix=": {runs: [{...run, key: "b"}], next: null},
+      "/keyspaces/k/workflows/w/retry?key=b": run,
     },
   );
   await check("a run with a binary key shows its steps, and its texts stay text", async () => {
@@ -31,4 +40,20 @@ export async function checkWorkflows({page, check, expect, has, noFaults, attack
     expect(!(await has("img")), "a text became an element");
   });
   await check("axe finds nothing serious in the runs' tables", () => noFaults("the runs' tables"));
+  /** Presses a button and confirms its dialog. Returns the keys that were sent. */
+  async function confirm(button) {
+    await (await page.waitForSelector(button)).click();
+    await (await page.waitForSelector("dialog footer button.main")).click();
+    await page.waitForSelector("dialog", {hidden: true});
+    return page.evaluate(() => window.posted.splice(0).map(path => path.split("/retry?key=")[1]).join(" "));
+  }
+  await check("a run is retried from its dialog", async () => {
+    const keys = await confirm("#run p button:last-child");
+    expect(keys === "%ff%26", `it has retried ${keys}`);
+  });
+  await check("the stopped runs of all pages are retried at once", async () => {
+    await page.select("select[name=status]", "stopped");
+    const keys = await confirm("#all-runs button:last-child");
+    expect(keys === "%ff%26 b", `it has retried ${keys}`);
+  });
 }

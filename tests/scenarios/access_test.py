@@ -111,9 +111,10 @@ EXPECTED = {
     # workflows_test.py checks the grants.
     **{f"{method} /workflows/{{name}}{rest}": (KNOWN, "/workflows/missing" + rest.format(message="Pay"))
        for method, rest in [("GET", "/run"), ("GET", "/result"), ("GET", "/runs"), ("POST", ""),
-                            ("POST", "/signals/{message}"), ("POST", "/cancel"), ("POST", "/tasks")]},
+                            ("POST", "/signals/{message}"), ("POST", "/cancel"), ("GET", "/tasks"),
+                            ("POST", "/tasks")]},
     **{f"POST /workflows/{{name}}/{action}": (ADMINS, f"/workflows/missing/{action}")
-       for action in ("retry", "terminate")},
+       for action in ("retry", "terminate", "erase")},
     "DELETE /pools/{name}/fences": (ADMINS, "/pools/missing/fences"),
     "PUT /kv/{name}": (WRITE_SHOP, "/kv/shop%2Fa", "1"),
     "GET /kv/{name}": (READ_SHOP, "/kv/shop%2Fa"),

@@ -6,6 +6,7 @@ import subprocess
 import sys
 import threading
 import unittest
+import urllib.parse
 from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
@@ -100,7 +101,9 @@ class HttpTest(WorkflowCase):
                 for wrong in ({}, {"result": {"cost": 1}}, {"result": "7"}, {"failure": 1}, {"other": 1},
                               {"task": "AAAA"}, {"result": {"price": 1}, "failure": "both"}):
                     self.call("POST", root + "/tasks", {"task": event["task"]} | wrong, status=400)
+                state = root + "/tasks?task=" + urllib.parse.quote(event["task"])
                 for price in 7, 8:
+                    self.assertEqual(self.call("GET", state), {"abandoned": price == 8})
                     self.call("POST", root + "/tasks", {"task": event["task"], "result": {"price": price}})
                 self.assertEqual(waiting.result(), {"status": "completed", "result": 7})
             self.assertEqual(self.call("GET", root + "/result?key=a%2Fb"), waiting.result())
@@ -110,7 +113,8 @@ class HttpTest(WorkflowCase):
             self.call("POST", root + "/signals/Confirm", {"trip": "a/b"}, status=412)
 
         for target, status in [("/run?key=%FF", 404), ("/result?key=none", 404), ("/run", 400),
-                               ("/runs?status=done", 400), ("/runs?from=xyz", 400), ("/runs?limit=0", 400)]:
+                               ("/runs?status=done", 400), ("/runs?from=xyz", 400), ("/runs?limit=0", 400),
+                               ("/runs?task_waited_ms=0", 400), ("/tasks", 400), ("/tasks?task=AAAA", 400)]:
             self.call("GET", TRIP + target, status=status)
         self.call("POST", TRIP, {"trip": "c", "quotes": -1}, status=412)
         self.call("POST", "/workflows/none", {}, status=404)
@@ -148,11 +152,13 @@ class HttpTest(WorkflowCase):
                 ("POST", "", {"trip": "bob3"}, "ada", "worker"),
                 ("POST", "/signals/Confirm", {"trip": "ada2"}, "viewer", "ada"),
                 ("GET", "/run?key=bob1", None, "ada", "viewer"),
+                ("GET", "/tasks?task=" + urllib.parse.quote(report["task"]), None, "other", "worker"),
                 ("POST", "/tasks", report, "ada", "worker"),
                 ("GET", "/result?key=ada1", None, "other", "viewer"),
                 ("POST", "/cancel?key=ada2", None, "viewer", "ada"),
                 ("POST", "/retry?key=ada3", None, "worker", None),
-                ("POST", "/terminate?key=ada3", None, "worker", None)]:
+                ("POST", "/terminate?key=ada3", None, "worker", None),
+                ("POST", "/erase?key=ada3", None, "worker", None)]:
             self.call(method, TRIP + target, body, status=403, token=tokens[denied])
             self.call(method, TRIP + target, body, token=tokens.get(allowed))
         self.call("GET", TRIP + "/result?key=bob1&timeout_ms=500", status=202, token=tokens["viewer"])
@@ -214,6 +220,21 @@ class PythonTest(WorkflowCase):
             with self.assertRaisesRegex(quorate.RunFailed, status + ": not needed"):
                 self.trips.result(status)
 
+    def test_a_worker_skips_the_tasks_of_ended_runs(self):
+        self.open()
+        long_key = "?" * 3900
+        for key in "a1", "a2", "b1", long_key:
+            self.confirmed(key, 1)
+        self.assertEqual(self.trips.cancel_all(prefix="a", reason="too late"), 2)
+        self.assertEqual(self.trips.retry_all(("running", "cancelled"), "a"), 0)
+        self.trips.terminate(long_key)
+        self.assertEqual(self.trips.erase("a1")["reason"], "too late")
+        self.confirmed("a1", 2)
+        begun = []
+        with self.serving(lambda task: begun.append(task.key) or quote(task), attempts_max=2):
+            self.assertEqual([self.trips.result(key, TIMEOUT_SECONDS) for key in ("a1", "b1")], [30, 10])
+        self.assertEqual(sorted(begun), ["a1", "a1", "b1"])
+
     def test_a_wait_and_a_worker_survive_a_killed_node(self):
         self.open(3)
         keys = [f"t{number}" for number in range(6)]
@@ -259,6 +280,7 @@ class DiskTest(WorkflowCase):
             self.assertEqual({run["key"]: run["status"] for run in self.trips.runs()},
                              {"cancelled": "cancelled", "terminated": "terminated", "waiting": "running",
                               "working": "running"})
+            self.trips.erase("terminated")
             filler.unlink()
             self.assertEqual(self.trips.result("working", TIMEOUT_SECONDS), 10)
         self.assertEqual(len(calls), 1)
@@ -342,6 +364,43 @@ class OperatorTest(WorkflowCase):
         self.cli("workflow", "terminate", "trip", "d", "--reason=given up")
         self.assertIn("given up", self.cli("workflow", "result", "trip", "d", code=1))
         self.assertNotIn(b"workflow_stopped", self.cluster.cli("doctor").stdout)
+
+    def test_runs_are_ended_and_erased_by_prefix_and_status(self):
+        self.open()
+        for key in "a1", "a2", "a3", "b1":
+            self.trips.start({"trip": key})
+        for wrong in [], ["a1", "--all"], ["a1", "--prefix=a"], ["--all", "--status="]:
+            self.cli("workflow", "cancel", "trip", *wrong, code=2)
+        self.assertIn("has not ended", self.cli("workflow", "erase", "trip", "a1", code=1))
+        self.cli("workflow", "terminate", "trip", "--all", "--prefix=a3")
+        self.assertEqual(self.cli("workflow", "cancel", "trip", "--all", "--prefix=a").count("cancelled"), 2)
+        self.assertIn('skipped "b1"', self.cli("workflow", "erase", "trip", "--all",
+                                               "--status=running,cancelled"))
+        self.assertEqual({run["key"]: run["status"] for run in self.trips.runs()},
+                         {"a3": "terminated", "b1": "running"})
+
+    def test_doctor_names_a_task_without_a_worker_also_after_a_split(self):
+        self.open()
+        keys = [f"t{number}" for number in range(8)]
+        for key in keys:
+            self.confirmed(key, 1)
+        self.trips.start({"trip": "unconfirmed"})
+        self.cli("keyspace", "split", "trips", "--shards=4")
+        self.node.wait_until_stable("trips", lambda shards: len(shards) == 4)
+        listed = self.node.ok("GET", TRIP + "/runs?task_waited_ms=1").json()["runs"]
+        self.assertEqual([run["key"] for run in listed], keys)
+
+        def findings(*options):
+            lines = self.cluster.cli("doctor", *options).stdout.decode().splitlines()
+            return [line for line in lines if "workflow_tasks" in line]
+
+        self.assertEqual(findings("--actor-delay-max=600000"), [])
+        [finding] = wait_until("the finding", lambda: findings("--actor-delay-max=1000"))
+        self.assertRegex(finding, r'"t0" of the workflow trip .* perform GetQuote')
+        with self.serving(quote):
+            for key in keys:
+                self.trips.result(key, TIMEOUT_SECONDS)
+        self.assertEqual(findings("--actor-delay-max=1000"), [])
 
     def test_runs_continue_after_a_paused_restore(self):
         self.open()

@@ -166,6 +166,17 @@ struct office {
   quorate::actor_handle<accounts> money = cluster.actor<accounts>("bank");
 };
 
+using square_handler = std::function<caf::result<std::int64_t>(const Square&, const quorate::event_info&)>;
+
+inline void serve_squares(office& o, const square_handler& handle, quorate::consumer_options options = {},
+                          const std::string& consumer = "squarer") {
+  const auto worker = o.cluster.system().spawn([handle]() -> caf::behavior {
+    return {[handle](const Square& task, const quorate::event_info& info) { return handle(task, info); },
+            [](const quorate::subscription_ended&) {}};
+  });
+  o.cluster.serve_tasks<script, Square, std::int64_t>("script", consumer, worker, options);
+}
+
 inline bool contains(const std::string& text, std::string_view part) {
   return text.find(part) != std::string::npos;
 }

@@ -6,16 +6,6 @@ namespace workflows_test {
 
 namespace {
 
-using square_handler = std::function<caf::result<std::int64_t>(const Square&, const quorate::event_info&)>;
-
-void serve_squares(office& o, const square_handler& handle, quorate::consumer_options options = {}) {
-  const auto worker = o.cluster.system().spawn([handle]() -> caf::behavior {
-    return {[handle](const Square& task, const quorate::event_info& info) { return handle(task, info); },
-            [](const quorate::subscription_ended&) {}};
-  });
-  o.cluster.serve_tasks<script, Square, std::int64_t>("script", "squarer", worker, options);
-}
-
 std::string square_once(const Begin& begin, quorate::flow& flow) {
   const auto result = flow.perform<std::int64_t>(Square{begin.number}, {.attempts_max = 3, .pause = 100ms});
   return result ? std::to_string(*result) : result.reason();

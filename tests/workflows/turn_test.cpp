@@ -3,10 +3,13 @@
 #include "actors/probe_view.hpp"
 #include "runtime/framework/effects/effect_tables.hpp"
 #include "runtime/framework/effects/event_table.hpp"
+#include "runtime/framework/effects/service_rows.hpp"
 #include "runtime/framework/effects/workflow_requests.hpp"
 #include "runtime/framework/host/actor_host.hpp"
 #include "runtime/state/machine_view.hpp"
 #include "tests/workflows/program.hpp"
+
+#include <set>
 
 namespace workflows_test {
 
@@ -60,21 +63,32 @@ public:
     return quorate::effect_rows::parse<quorate::workflow_wire::Report>(response.body);
   }
 
-  quorate::batch_state rows;
+  /// Runs the messages that the shard has sent to itself.
+  void tick() {
+    quorate::effect_wire::Request request;
+    request.mutable_tick();
+    REQUIRE(execute({false, {}, quorate::encode_effects_request(request)}, quorate::command_kind::node) ==
+            errc::ok);
+  }
 
-private:
-  errc execute(const quorate::actor_request& request) {
+  errc execute(const quorate::actor_request& request,
+               quorate::command_kind kind = quorate::command_kind::machine) {
     quorate::command_view command{};
+    command.kind = kind;
     command.key = request.key;
     command.body = request.body.view().substr(1);
-    command.time_ms = 1'000'000;
+    command.time_ms = time_ms;
     std::vector<quorate::machine_answer> answers;
-    host_.apply(quorate::log_index{++index_}, {&command, 1}, rows, answers);
+    host_.apply(quorate::log_index{++index}, {&command, 1}, rows, answers);
     return answers.at(0).code;
   }
 
+  quorate::batch_state rows;
+  std::uint64_t index = 0;  ///< of the last batch
+  std::uint64_t time_ms = 1'000'000;
+
+private:
   quorate::actor_host host_;
-  std::uint64_t index_ = 0;
 };
 
 }  // namespace
@@ -133,6 +147,65 @@ TEST_CASE("after a restore, the result of a lost task does not answer another ta
   REQUIRE(!quorate::has_ended(restored.run()));
   CHECK(restored.report(restored.last_task(), 9) == errc::ok);
   CHECK(restored.run().result() == quorate::encode_value(std::string{"9"}));
+}
+
+TEST_CASE("after a restore, a task has the same ID, and no other has it") {
+  const auto id_after = [](const lone_shard& backup, const script::function& body, std::uint64_t index) {
+    lone_shard restored{backup.rows, body};
+    restored.index = index;
+    REQUIRE(restored.send(Nudge{"a"}) == errc::ok);
+    restored.tick();
+    return quorate::task_id(restored.last_task().ticket());
+  };
+  std::set<std::string> ids;
+  for (const std::string how : {"itself", "call", "other call", "restart"}) {
+    CAPTURE(how);
+    const script::function body = [how](const Begin& begin, quorate::flow& flow) {
+      if (begin.number == 0)
+        flow.receive<Nudge>();
+      if (begin.number == 0 && how == "restart")
+        flow.restart_with(Begin{"a", 1});
+      if (begin.number == 0 && how != "itself")
+        return *flow.call<script>("script", Begin{how, 1});
+      return std::to_string(*flow.perform<std::int64_t>(Square{2}));
+    };
+    const quorate::probe_view empty;
+    lone_shard backup{empty, body};
+    REQUIRE(backup.send(Begin{"a"}) == errc::ok);
+    CHECK(id_after(backup, body, 10) == id_after(backup, body, 20));
+    CHECK(ids.insert(id_after(backup, body, 10)).second);
+  }
+}
+
+TEST_CASE("below feature level 9, an erasure is refused and ends no run") {
+  for (const auto level : {8U, 9U}) {
+    const quorate::probe_view empty;
+    lone_shard shard{empty, [](const Begin&, quorate::flow& flow) { return flow.receive<Say>().text; },
+                     level};
+    REQUIRE(shard.send(Begin{"a"}) == errc::ok);
+    const auto erase = quorate::erase_run_request("script", "a");
+    CHECK(shard.execute(erase) == (level == 8 ? errc::invalid_command : errc::precondition_failed));
+    REQUIRE(shard.send(Say{"a", "done"}) == errc::ok);
+    CHECK(shard.execute(erase) == (level == 8 ? errc::invalid_command : errc::ok));
+  }
+}
+
+TEST_CASE("a run that got a wait of over 10 years at feature level 8 takes signals at level 9") {
+  const script::function body = [](const Begin&, quorate::flow& flow) {
+    static_cast<void>(flow.receive<Nudge>(1h));
+    flow.sleep(std::chrono::years{11});
+    return std::string{};
+  };
+  const quorate::probe_view empty;
+  lone_shard old{empty, body, 8};
+  REQUIRE(old.send(Begin{"a"}) == errc::ok);
+  REQUIRE(old.send(Nudge{"a"}) == errc::ok);
+  old.time_ms += 7'200'000;
+  old.tick();
+  REQUIRE(old.send(Nudge{"a"}) == errc::precondition_failed);
+  lone_shard upgraded{old.rows, body, 9};
+  upgraded.time_ms = old.time_ms;
+  CHECK(upgraded.send(Nudge{"a"}) == errc::ok);
 }
 
 TEST_CASE("waiting signals have a budget, which each received one returns") {

@@ -17,6 +17,10 @@ namespace {
 constexpr duration tick_pause = std::chrono::milliseconds{5};
 constexpr duration tick_pause_after_error = std::chrono::milliseconds{200};
 
+bool is_extension_letter(const effect_wire::Letter& letter) {
+  return letter.type() == workflow_messages::wake && is_extension(letter.body());
+}
+
 }  // namespace
 
 effects_driver::setup effects_driver::setup_for(node_id self, const shards::Shard* row,
@@ -176,7 +180,9 @@ void effects_driver::carry_letters(const store_view& rows, std::span<const membe
         if (const auto version = actor_features::version_of(rows, actor); version > 1)
           require(actor, version);
     // A shard may lag behind in its level, and a replica of an older release would execute a question as a message.
-    if (std::ranges::any_of(request.deliver().letters(), &effect_wire::Letter::has_ask))
+    if (std::ranges::any_of(request.deliver().letters(), is_extension_letter))
+      require(required_level_name, run_control_level);
+    else if (std::ranges::any_of(request.deliver().letters(), &effect_wire::Letter::has_ask))
       require(required_level_name, workflows_level);
     return send({keyspace, shard_selector::scope::shard, shard}, std::move(request), out);
   };

@@ -14,6 +14,17 @@ actor_request workflow_request(std::string_view workflow, std::string_view messa
                             message == workflow_messages::show || message == workflow_messages::list);
 }
 
+std::string encode_extension(const workflow_wire::Extension& extension) {
+  return '\0' + extension.SerializeAsString();
+}
+
+actor_request erase_run_request(std::string_view workflow, std::string_view key) {
+  workflow_wire::Extension extension;
+  extension.mutable_erase();
+  return make_actor_request({workflow, workflow_messages::terminate, key, encode_extension(extension)},
+                            false);
+}
+
 std::vector<access_need> further_workflow_needs(const actor_envelope& command) {
   if (command.message_name == workflow_messages::retry ||
       command.message_name == workflow_messages::terminate)
@@ -38,6 +49,18 @@ std::optional<std::vector<access_need>> workflow_list_needs(const actor_envelope
     needs.push_back({access_verb::read, 0, actor + '/' + range.from(),
                      range.to().empty() ? actor + '0' : actor + '/' + range.to()});
   return needs;
+}
+
+actor_request task_check_request(std::string_view workflow, std::string_view key,
+                                 const effect_wire::Ticket& task) {
+  workflow_wire::Show show;
+  *show.mutable_task() = task;
+  return workflow_request(workflow, workflow_messages::show, key, show);
+}
+
+bool is_task_abandoned(std::string_view response) {
+  workflow_wire::Report report;
+  return report.ParseFromArray(response.data(), static_cast<int>(response.size())) && report.task_abandoned();
 }
 
 std::string task_id(const effect_wire::Ticket& ticket) {

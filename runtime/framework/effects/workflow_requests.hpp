@@ -14,12 +14,17 @@ namespace quorate {
 
 /// The feature level from which actors can ask, and workflows run.
 inline constexpr std::uint32_t workflows_level = 8;
+/// The feature level of workflow_wire::Extension, of the index of tasks, and of run IDs that survive a restore.
+inline constexpr std::uint32_t run_control_level = 9;
 
-/// The only map of a workflow that belongs to no entity. Its keys are those of runs.
+/// The only maps of a workflow that belong to no entity. Their keys are those of runs.
 inline constexpr std::string_view stopped_runs_map = "stopped runs";
+inline constexpr std::string_view task_runs_map = "runs with tasks";
 
 namespace limits {
 inline constexpr std::uint32_t run_steps_max = 1'000;  ///< each question and task of a step counts
+inline constexpr std::uint32_t cancelled_run_steps_max =
+    2 * run_steps_max;  ///< so that it can undo each step
 inline constexpr std::uint64_t run_bytes_max = std::uint64_t{1} << 20;
 inline constexpr std::uint32_t run_signals_max = 1'000;  ///< that wait
 inline constexpr int run_waiters_max = 100;
@@ -32,6 +37,14 @@ inline constexpr std::uint32_t listed_runs_max = 1'000;
                                              std::optional<std::string_view> key,
                                              const google::protobuf::MessageLite& body);
 
+[[nodiscard]] std::string encode_extension(const workflow_wire::Extension& extension);
+/// Whether the body of a message of `workflow_messages` is an Extension, which then follows its first byte.
+[[nodiscard]] inline bool is_extension(std::string_view body) {
+  return body.starts_with('\0');
+}
+/// Encodes the command that erases an ended run.
+[[nodiscard]] actor_request erase_run_request(std::string_view workflow, std::string_view key);
+
 /// Returns the rights that a command needs besides `write` for its key.
 [[nodiscard]] std::vector<access_need> further_workflow_needs(const actor_envelope& command);
 /// Returns the rights for a List of some ranges. Nothing for any other query.
@@ -40,6 +53,12 @@ inline constexpr std::uint32_t listed_runs_max = 1'000;
 [[nodiscard]] inline bool has_ended(const workflow_wire::Run& run) {
   return run.status() != workflow_wire::RUNNING && run.status() != workflow_wire::STOPPED;
 }
+
+/// Encodes the query whether the run still waits for this attempt of a task.
+[[nodiscard]] actor_request task_check_request(std::string_view workflow, std::string_view key,
+                                               const effect_wire::Ticket& task);
+/// Reads its response. A node of an earlier release does not say, which counts as false.
+[[nodiscard]] bool is_task_abandoned(std::string_view response);
 
 /// Returns the ID of a task, which all its attempts share.
 [[nodiscard]] std::string task_id(const effect_wire::Ticket& ticket);

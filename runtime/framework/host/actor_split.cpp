@@ -73,8 +73,8 @@ split_rules_by_actor enabled_split_rules(const store_view& rows) {
     const auto rest = feature.substr(actor.size());
     auto& own = rules[std::string{actor}];
     if (feature == actor_features::command(actor, workflow_messages::terminate))
-      own.push_back(
-          {std::string{stopped_runs_map}, collection_split::method::by_key, collection_split::key_form::raw});
+      for (const auto name : {stopped_runs_map, task_runs_map})
+        own.push_back({std::string{name}, collection_split::method::by_key, collection_split::key_form::raw});
     else if (auto rule = rest.starts_with('@') ? parse_split_rule(rest.substr(1)) : std::nullopt)
       own.push_back(std::move(*rule));
     return true;
@@ -307,7 +307,11 @@ void inherit_actor_rows(std::span<const replicated_actor> actors, const group_lo
   effect_wire::Pruning pruning;
   pruning.set_from(std::string{actor_features::rows_end});
   for (const auto& [actor, own] : rules)
-    for (const auto& rule : own)
+    for (const auto& rule : own) {
+      // Members of earlier releases lack this rule, and must store the same.
+      if (rule.keys == collection_split::key_form::raw && rule.name == task_runs_map &&
+          rows.level() < run_control_level)
+        continue;
       if (rule.how == collection_split::method::by_key) {
         auto& map = *pruning.add_maps();
         map.set_prefix(detail::collection::prefix_of(actor, detail::collection::kind::map, rule.name));
@@ -319,6 +323,7 @@ void inherit_actor_rows(std::span<const replicated_actor> actors, const group_lo
           rows.erase_range(prefix, store_keys::end_of(prefix));
         }
       }
+    }
   rows.put(std::string{effect_rows::pruning}, pruning.SerializeAsString());
   flag_enabled_actors(rows, &actor_features::enabled::has_foreign_rows, true);
 }

@@ -78,6 +78,8 @@ public:
   /// Throws unless the group has `workflows_level`.
   void require_workflows() const;
   [[nodiscard]] bool is_for_client() const { return cause_.is_client; }
+  /// The timer or message that is being handled. Null for a client's command.
+  [[nodiscard]] const effect_wire::Letter* letter() const { return cause_.letter; }
   [[nodiscard]] bool is_paused() { return tables().head().paused(); }
   /// The outcome returns as an Answer.
   void ask(const handler_call& by, outgoing_message question, effect_wire::Ask how);

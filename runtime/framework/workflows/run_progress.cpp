@@ -2,6 +2,7 @@
 #include "runtime/framework/workflows/run_progress.hpp"
 
 #include "actors/handler_guard.hpp"
+#include "actors/hash.hpp"
 #include "actors/wording.hpp"
 
 #include <algorithm>
@@ -13,7 +14,19 @@ namespace {
 constexpr std::string_view run_timer = "run";
 constexpr std::chrono::milliseconds default_retention = std::chrono::days{7};
 
+/// The result is stored, so it never changes. It is not 0.
+std::uint64_t derived_run_id(const handler_call& call, std::uint64_t first, std::uint64_t second,
+                             std::uint64_t third) {
+  std::string bytes;
+  put_little(bytes, first, second, third);
+  return hash_bytes(hash_bytes(hash_bytes(0, bytes), call.actor), call.key.value()) | 1U;
+}
+
 }  // namespace
+
+std::uint64_t called_run_id(const effect_wire::Ticket& ticket, const handler_call& call) {
+  return derived_run_id(call, ticket.run(), ticket.step(), ticket.item());
+}
 
 bool awaits_retry(const workflow_wire::Run& run, const workflow_wire::Step& step) {
   return run.status() == workflow_wire::STOPPED && step.kind() != workflow_wire::Step::PERFORM &&
@@ -30,10 +43,48 @@ void run_progress::advance(const std::optional<std::string>& refused) {
 
 void run_progress::begin_journal(std::string input) {
   store_.begin_journal(std::move(input));
-  run_.set_id(effects_.random().next() | 1U);
+  run_.set_id(next_run_id());
   run_.set_version(call_.version);
   run_.set_restarted_ms(now_ms_);
   ENSURE(!run_.cancel_requested(), "a cancelled run begins again");
+}
+
+std::uint64_t run_progress::next_run_id() {
+  // A restored group repeats its work at other positions of its log, and must give its tasks the same IDs.
+  if (level_of(call_) >= run_control_level) {
+    if (run_.id() != 0)
+      return derived_run_id(call_, run_.id(), UINT64_MAX, 0);
+    const auto* letter = effects_.letter();
+    if (letter != nullptr && letter->ask().has_ticket()) {
+      run_.set_call(called_run_id(letter->ask().ticket(), call_));
+      return run_.call();
+    }
+    if (letter != nullptr)
+      return derived_run_id(call_, letter->source(), letter->number(), letter->time_ms());
+  }
+  return effects_.random().next() | 1U;
+}
+
+void run_progress::abandon_step() {
+  const auto& step = *store_.open_step();
+  const auto calls = step.kind() == workflow_wire::Step::CALL ? store_.read_calls() : workflow_wire::Calls{};
+  for (int item = 0; item < calls.keys_size(); ++item) {
+    if (step.items(item).done())
+      continue;
+    workflow_wire::Extension extension;
+    auto& leave = *extension.mutable_leave();
+    leave.mutable_ticket()->set_run(run_.id());
+    leave.mutable_ticket()->set_step(run_.steps() - 1);
+    leave.mutable_ticket()->set_item(static_cast<std::uint32_t>(item));
+    leave.set_cancel(step.cancels_abandoned());
+    // No limit may keep a step open. There is at most one of these for each call.
+    effects_.allow_overflow();
+    effects_.send(call_,
+                  {std::string{workflow_messages::wake}, encode_extension(extension), step.target(),
+                   calls.keys(item), calls.has_keyspace() ? std::optional{calls.keyspace()} : std::nullopt});
+    effects_.reset_limits();
+  }
+  store_.end_step(now_ms_);
 }
 
 void run_progress::end_step_if_due() {
@@ -45,7 +96,7 @@ void run_progress::end_step_if_due() {
     run_.set_cancel_delivered(true);
   }
   if (step->cancelled() || (step->due_ms() != 0 && step->due_ms() <= now_ms_ && !awaits_retry(run_, *step)))
-    store_.end_step(now_ms_);
+    abandon_step();
 }
 
 std::optional<std::uint64_t> run_progress::replay_due_ms() {
@@ -68,6 +119,7 @@ void run_progress::go_on() {
   if (const auto* guard = handler_guard::current(); guard != nullptr && guard->replay_refusal() != nullptr)
     return stop(*guard->replay_refusal());
   auto replayed = replay_run(flow_, call_.key.value(), store_, now_ms_, replay_purpose::turn);
+  run_.set_is_at_limit(replayed.is_at_limit);
   if (replayed.how == replay_result::ending::thrown)
     handle_exception(replayed);
   else if (replayed.how == replay_result::ending::stopped)
@@ -93,6 +145,7 @@ void run_progress::handle_exception(const replay_result& replayed) {
 
 void run_progress::apply(replay_result replayed) {
   has_replayed_ = true;
+  const auto calls = calls_after(replayed.effects);
   for (auto& effect : replayed.effects) {
     if (auto* open = store_.open_step()) {
       auto& item = *open->mutable_items(static_cast<int>(effect.ticket.item()));
@@ -108,6 +161,8 @@ void run_progress::apply(replay_result replayed) {
     run_.set_cancel_delivered(run_.cancel_delivered() || step.cancelled());
     store_.add_step(std::move(step));
   }
+  if (!calls.keys().empty())
+    store_.write_calls(calls);
   run_.set_note(std::move(replayed.note));
   run_.set_retention_ms(replayed.retention_ms);
   ENSURE((store_.open_step() != nullptr) == (replayed.how == replay_result::ending::waits),
@@ -125,6 +180,22 @@ void run_progress::apply(replay_result replayed) {
   default:
     return;
   }
+}
+
+workflow_wire::Calls run_progress::calls_after(const std::vector<step_effect>& effects) {
+  if (effects.empty() || effects.back().kind != step_kind::call || level_of(call_) < run_control_level)
+    return {};
+  const auto is_repeated = store_.open_step() != nullptr;
+  auto calls = is_repeated ? store_.read_calls() : workflow_wire::Calls{};
+  if (is_repeated && calls.keys().empty())
+    return {};
+  for (const auto& effect : effects)
+    if (effect.kind == step_kind::call)
+      *(is_repeated ? calls.mutable_keys(static_cast<int>(effect.ticket.item())) : calls.add_keys()) =
+          effect.message.key.value_or("");
+  if (const auto& keyspace = effects.back().message.keyspace)
+    calls.set_keyspace(*keyspace);
+  return calls;
 }
 
 void run_progress::carry_out(step_effect effect) {
@@ -198,6 +269,9 @@ void run_progress::set_timer() {
     due_ms =
         run_.ended_ms() + (run_.retention_ms() != 0 ? run_.retention_ms()
                                                     : static_cast<std::uint64_t>(default_retention.count()));
+  // Below this level, a step could get a timeout that no timer reaches.
+  if (due_ms != UINT64_MAX && level_of(call_) >= run_control_level)
+    due_ms = std::min(due_ms, now_ms_ + timer_delay_max_ms);
   const auto wake_ms = due_ms == UINT64_MAX ? 0 : due_ms;
   // An earlier timer stays, and sets the next one when it is due. A run that waits in a loop then rarely changes its timer.
   // That of an ended run erases it, and so must be exact.

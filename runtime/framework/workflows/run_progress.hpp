@@ -11,6 +11,9 @@ namespace quorate {
 /// Whether the step's timeout waits, because one of its questions has met a bug and is asked again by a retry.
 [[nodiscard]] bool awaits_retry(const workflow_wire::Run& run, const workflow_wire::Step& step);
 
+/// Returns the ID of the run with the call's key that this question of another run starts.
+[[nodiscard]] std::uint64_t called_run_id(const effect_wire::Ticket& ticket, const handler_call& call);
+
 /// Lives for one turn. Invariant: a run that can go on has a timer.
 class run_progress {
 public:
@@ -23,6 +26,8 @@ public:
   void advance(const std::optional<std::string>& refused);
   void begin_journal(std::string input);
   void stop(const std::string& reason);
+  /// Ends the open step without its missing outcomes, and tells the runs that it has called.
+  void abandon_step();
   void end(workflow_wire::Status how, std::string text);
   void answer_waiter(effect_wire::Letter letter);
   void cancel_timer();
@@ -32,11 +37,14 @@ public:
   [[nodiscard]] bool has_replayed() const { return has_replayed_; }
 
 private:
+  [[nodiscard]] std::uint64_t next_run_id();
   void end_step_if_due();
   /// The time from which a replay would make progress.
   [[nodiscard]] std::optional<std::uint64_t> replay_due_ms();
   void go_on();
   void apply(replay_result replayed);
+  /// Returns what `abandon_step` needs once these effects are sent. Empty if that is nothing new.
+  [[nodiscard]] workflow_wire::Calls calls_after(const std::vector<step_effect>& effects);
   void carry_out(step_effect effect);
   void handle_exception(const replay_result& replayed);
   void set_timer();

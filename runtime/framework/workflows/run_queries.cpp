@@ -19,6 +19,24 @@ std::string replay_problem(const replay_result& replayed) {
   return replayed.how == replay_result::ending::stopped ? replayed.text : std::string{};
 }
 
+/// Returns 0 unless the run waits for the first attempt of a task.
+std::uint64_t first_attempt_age_ms(const run_store& stored, std::int64_t now_ms) {
+  const auto* step = stored.open_step();
+  const auto is_first_attempt = [](const workflow_wire::Step::Item& item) {
+    return !item.done() && item.attempt() == 0;
+  };
+  if (step == nullptr || step->kind() != workflow_wire::Step::PERFORM ||
+      std::ranges::none_of(step->items(), is_first_attempt))
+    return 0;
+  return std::max(static_cast<std::uint64_t>(now_ms), step->began_ms()) - step->began_ms();
+}
+
+/// An attempt that is due again is published again.
+bool awaits_attempt(const run_store& stored, const effect_wire::Ticket& task) {
+  const auto* item = stored.open_item(task);
+  return item != nullptr && item->attempt() == task.attempt() && !item->has_again_ms();
+}
+
 class run_lister {
 public:
   run_lister(const workflow_definition& flow, const handler_call& call, const workflow_wire::List& wanted)
@@ -39,9 +57,11 @@ public:
 
 private:
   [[nodiscard]] std::optional<std::string> first_key(const std::string& from) const {
-    if (wanted_.statuses_size() != 1 || wanted_.statuses(0) != workflow_wire::STOPPED)
+    const auto is_for_tasks = wanted_.task_waited_ms() != 0;
+    if (!is_for_tasks && (wanted_.statuses_size() != 1 || wanted_.statuses(0) != workflow_wire::STOPPED))
       return detail::collection::first_entity(call_, from);
-    auto found = run_store::stopped_index(call_).scan({}, from, {}, 1, false);
+    const auto index = is_for_tasks ? run_store::task_index(call_) : run_store::stopped_index(call_);
+    auto found = index.scan({}, from, {}, 1, false);
     return found.empty() ? std::nullopt : std::optional{std::move(found.front().first)};
   }
 
@@ -62,6 +82,8 @@ private:
     run_store stored{of_run};
     if (!stored.exists() ||
         (!wanted_.statuses().empty() && std::ranges::count(wanted_.statuses(), stored.run().status()) == 0))
+      return;
+    if (wanted_.task_waited_ms() != 0 && first_attempt_age_ms(stored, now_ms_) < wanted_.task_waited_ms())
       return;
     std::string problem;
     auto continues = false;
@@ -107,11 +129,13 @@ workflow_wire::Report report_of(std::string_view key, workflow_wire::Run run, st
         std::ranges::count(open.items(), false, &workflow_wire::Step::Item::done)));
     open.clear_items();
   }
+  report.set_callers(static_cast<std::uint32_t>(run.waiters_size()));
   run.clear_tail();
   run.clear_waiters();
   run.clear_result();
   // A user who may only write gets a report too. The ID is the seed of the run's random numbers.
   run.clear_id();
+  run.clear_call();
   run.clear_caller();
   run.clear_bytes();
   run.clear_signal_bytes();
@@ -124,6 +148,11 @@ workflow_wire::Report show_stored_run(const workflow_definition& flow, const han
   if (!call.key)
     throw rejection{"A message for a workflow needs the key of its run."};
   const run_store stored{call};
+  if (wanted.has_task()) {
+    workflow_wire::Report report;
+    report.set_task_abandoned(!awaits_attempt(stored, wanted.task()));
+    return report;
+  }
   auto report = report_of(*call.key, stored.run(), effects_of(call).now_ms());
   report.set_event_last(read_effects_head(call.rows).event_last());
   report.set_shard(call.shard);

@@ -52,6 +52,15 @@ bool repeats(const step_request& wanted, const Step& recorded) {
          wanted.count == recorded.count() && std::ranges::equal(wanted.types, recorded.types());
 }
 
+std::vector<step_outcome> outcomes_in(const Step& step) {
+  std::vector<step_outcome> outcomes;
+  outcomes.reserve(static_cast<std::size_t>(step.outcomes_size()));
+  for (const auto& one : step.outcomes())
+    outcomes.push_back({one.kind() == effect_wire::Outcome::OK, one.kind() == effect_wire::Outcome::TIMED_OUT,
+                        one.type(), one.body()});
+  return outcomes;
+}
+
 class replayer final : public flow_steps {
 public:
   replayer(const workflow_definition& flow, std::string_view key, const run_store& stored,
@@ -105,6 +114,10 @@ public:
     wait();
   }
 
+  [[nodiscard]] std::vector<step_outcome> interrupted_outcomes() const override {
+    return interrupted_ != nullptr ? outcomes_in(*interrupted_) : std::vector<step_outcome>{};
+  }
+
   [[noreturn]] void restart(const std::string& type, std::string input) override {
     if (type != flow_.input_type)
       stop("restart_with needs the workflow's input, " + flow_.input_type + ", and has got " + type + ".");
@@ -126,8 +139,7 @@ public:
   }
   void set_retention(double time_ms) override {
     if (!has_left_)
-      result_.retention_ms = std::clamp<std::uint64_t>(
-          whole_ms(time_ms), 1, std::chrono::milliseconds{limits::timer_delay_max}.count());
+      result_.retention_ms = std::clamp<std::uint64_t>(whole_ms(time_ms), 1, timer_delay_max_ms);
   }
   void require_same_messages() override { requires_same_messages_ = true; }
 
@@ -264,26 +276,28 @@ private:
       reached_ms_ = std::max(reached_ms_, step.ended_ms());
     if (step.has_caller())
       caller_ = &step.caller();
-    if (step.cancelled())
+    if (step.cancelled()) {
+      interrupted_ = &step;
       throw cancelled{run_.cancel_reason()};
-    std::vector<step_outcome> outcomes;
-    outcomes.reserve(static_cast<std::size_t>(step.outcomes_size()));
+    }
     for (const auto& one : step.outcomes())
-      outcomes.push_back({one.kind() == effect_wire::Outcome::OK,
-                          one.kind() == effect_wire::Outcome::TIMED_OUT, one.type(), one.body()});
-    return outcomes;
+      undo_bytes_ += interrupted_ != nullptr ? one.body().size() : 0;
+    return outcomes_in(step);
   }
 
   /// Returns the new step if it has ended at once.
   const Step& begin(const step_request& wanted) {
+    const auto is_over_limit = exceeds_limit(wanted);
+    if (is_over_limit && !(cancel_waits_ && level_ >= run_control_level))
+      stop_at_limit();
     check(wanted);
     auto& step = result_.steps.emplace_back(step_for(wanted));
-    items_ += wanted.count;
     step.set_began_ms(now_ms_);
     step.set_ended_ms(now_ms_);
-    if (cancel_waits_ && is_interruptible(step)) {
+    step.set_cancelled(cancel_waits_ && (is_over_limit || is_interruptible(step)));
+    items_ += counted_items(step, level_);
+    if (step.cancelled()) {
       cancel_waits_ = false;
-      step.set_cancelled(true);
       return step;
     }
     if (step.kind() == Step::SEND || step.kind() == Step::PUBLISH) {
@@ -297,6 +311,9 @@ private:
     step.clear_ended_ms();
     if (wanted.timeout_ms)
       step.set_due_ms(std::max(now_ms_, (wanted.is_absolute ? 0 : now_ms_) + whole_ms(*wanted.timeout_ms)));
+    if (level_ >= run_control_level && step.due_ms() > now_ms_ + timer_delay_max_ms)
+      stop("A timer may be due in at most 10 years.");
+    step.set_cancels_abandoned(wanted.cancels_abandoned);
     if (!wanted.result_type.empty())
       step.set_result_type(wanted.result_type);
     step.set_attempts_max(wanted.attempts_max);
@@ -311,9 +328,25 @@ private:
     wait();
   }
 
+  /// A run that a cancellation has interrupted gets further room to undo its work.
+  [[nodiscard]] bool is_undoing() const { return interrupted_ != nullptr && level_ >= run_control_level; }
+
+  [[nodiscard]] bool exceeds_limit(const step_request& wanted) const {
+    if (is_undoing())
+      return wanted.count > limits::cancelled_run_steps_max - items_ || undo_bytes_ > limits::run_bytes_max;
+    return wanted.count > limits::run_steps_max - items_ || run_.bytes() > limits::run_bytes_max;
+  }
+
+  [[noreturn]] void stop_at_limit() {
+    if (is_undoing())
+      stop("A cancelled run may have 2,000 steps, and 1 MiB of results after its cancellation.");
+    result_.is_at_limit = level_ >= run_control_level;
+    stop("A run may have 1,000 steps, and 1 MiB of input and results. Call restart_with before this step.");
+  }
+
   void check(const step_request& wanted) {
-    if (wanted.count > limits::run_steps_max - items_ || run_.bytes() > limits::run_bytes_max)
-      stop("A run may have 1,000 steps, and 1 MiB of input and results. Call restart_with before this step.");
+    if (wanted.cancels_abandoned && level_ < run_control_level)
+      stop("call_options::cancel_abandoned needs feature level 9; upgrade all nodes and raise the level.");
     if (wanted.kind == step_kind::perform && wanted.attempts_max == 0)
       stop("task_options::attempts_max must be at least 1.");
     for (const auto& type : wanted.types)
@@ -379,6 +412,8 @@ private:
   prng random_;
   std::size_t items_;
   bool cancel_waits_;
+  const Step* interrupted_ = nullptr;  ///< has thrown `cancelled`
+  std::uint64_t undo_bytes_ = 0;       ///< of the outcomes after that
   bool requires_same_messages_ = false;
 
   replay_result result_;

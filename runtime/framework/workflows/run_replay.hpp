@@ -11,6 +11,9 @@
 
 namespace quorate {
 
+inline constexpr std::uint64_t timer_delay_max_ms =
+    std::chrono::milliseconds{limits::timer_delay_max}.count();
+
 /// A message or an event that a step has produced.
 struct step_effect {
   step_kind kind = step_kind::ask;
@@ -28,6 +31,7 @@ struct replay_result {
   std::string
       text;  ///< the result, the next input or the reason. That of an exception may differ between builds.
   std::exception_ptr exception;
+  bool is_at_limit = false;  ///< it has stopped there, and a cancellation would give it more room
   std::deque<workflow_wire::Step> steps;  ///< new ones; the last is open if the run waits
   std::vector<step_effect> effects;       ///< of these, or the due items of the step that was open
   std::map<std::uint64_t, workflow_wire::Signal> signals;  ///< that the new steps have taken

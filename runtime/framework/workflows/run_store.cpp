@@ -5,6 +5,7 @@
 #include "runtime/framework/workflows/step_digest.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace quorate {
 
@@ -21,7 +22,19 @@ bool has_messages(const workflow_wire::Step& step) {
   return step.kind() != workflow_wire::Step::RECEIVE && step.kind() != workflow_wire::Step::SLEEP;
 }
 
+void update_index(detail::collection (*index)(const handler_call&), const handler_call& call, bool was_listed,
+                  bool is_listed) {
+  if (is_listed && !was_listed)
+    index(call).put(call.key.value(), {});
+  else if (was_listed && !is_listed)
+    index(call).erase(call.key.value());
+}
+
 }  // namespace
+
+std::uint32_t counted_items(const workflow_wire::Step& step, std::uint32_t level) {
+  return step.cancelled() && level >= run_control_level ? 1 : step.count();
+}
 
 run_store::run_store(const handler_call& call)
     : call_(call), head_(detail::collection::of_entity(call, detail::collection::kind::value, "run")),
@@ -36,10 +49,27 @@ detail::collection run_store::stopped_index(const handler_call& call) {
   return {call, detail::collection::kind::map, stopped_runs_map};
 }
 
-workflow_wire::Step* run_store::open_step() {
+detail::collection run_store::task_index(const handler_call& call) {
+  return {call, detail::collection::kind::map, task_runs_map};
+}
+
+const workflow_wire::Step* run_store::open_step() const {
   const auto& steps = run_.tail().steps();
-  return steps.empty() || steps.rbegin()->ended_ms() != 0 ? nullptr
-                                                          : &*run_.mutable_tail()->mutable_steps()->rbegin();
+  return steps.empty() || steps.rbegin()->ended_ms() != 0 ? nullptr : &*steps.rbegin();
+}
+
+workflow_wire::Step* run_store::open_step() {
+  return std::as_const(*this).open_step() == nullptr ? nullptr
+                                                     : &*run_.mutable_tail()->mutable_steps()->rbegin();
+}
+
+const workflow_wire::Step::Item* run_store::open_item(const effect_wire::Ticket& ticket) const {
+  const auto* step = open_step();
+  if (step == nullptr || ticket.run() != run_.id() || ticket.step() != run_.steps() - 1 ||
+      ticket.item() >= step->count())
+    return nullptr;
+  const auto& item = step->items(static_cast<int>(ticket.item()));
+  return item.done() || ticket.digest() != item.digest() ? nullptr : &item;
 }
 
 std::vector<workflow_wire::Page> run_store::read_pages() const {
@@ -76,8 +106,9 @@ void run_store::begin_journal(std::string input) {
 void run_store::add_step(workflow_wire::Step step) {
   ENSURE(open_step() == nullptr, "a run begins a step while another is open");
   run_.set_steps(run_.steps() + 1);
-  run_.set_items(run_.items() + step.count());
-  ENSURE(run_.items() <= limits::run_steps_max, "a run has more steps than its limit");
+  run_.set_items(run_.items() + counted_items(step, level_of(call_)));
+  ENSURE(run_.items() <= (run_.cancel_delivered() ? limits::cancelled_run_steps_max : limits::run_steps_max),
+         "a run has more steps than its limit");
   for (const auto& outcome : step.outcomes())
     run_.set_bytes(run_.bytes() + outcome.body().size());
   *run_.mutable_tail()->add_steps() = std::move(step);
@@ -115,8 +146,20 @@ void run_store::end_step(std::uint64_t now_ms) {
   if (has_messages(*step) && level_of(call_) >= step_digests_level)
     for (const auto& item : step->items())
       step->set_digest(step_digest(step->digest(), item.digest()));
+  if (step->kind() == workflow_wire::Step::CALL && level_of(call_) >= run_control_level)
+    map_named("calls").erase(number_key(run_.steps() - 1));
   step->clear_items();
   step->set_ended_ms(now_ms);
+}
+
+workflow_wire::Calls run_store::read_calls() const {
+  return effect_rows::parse<workflow_wire::Calls>(
+      map_named("calls").get(number_key(run_.steps() - 1)).value_or(""));
+}
+
+void run_store::write_calls(const workflow_wire::Calls& calls) {
+  ENSURE(open_step() != nullptr, "a run records calls without an open step");
+  map_named("calls").put(number_key(run_.steps() - 1), calls.SerializeAsString());
 }
 
 void run_store::add_signal(const workflow_wire::Signal& signal) {
@@ -146,15 +189,15 @@ void run_store::turn_page() {
 void run_store::save() {
   ENSURE(exists(), "a run without an ID is saved");
   const auto* open = open_step();
+  const auto awaits_task =
+      open != nullptr && open->kind() == workflow_wire::Step::PERFORM && level_of(call_) >= run_control_level;
+  update_index(task_index, call_, run_.awaits_task(), awaits_task);
+  run_.set_awaits_task(awaits_task);
   if (run_.tail().ByteSizeLong() > tail_bytes_max + (open != nullptr ? open->ByteSizeLong() : 0))
     turn_page();
   head_.put({}, run_.SerializeAsString());
   const auto is_stopped = run_.status() == workflow_wire::STOPPED;
-  if (is_stopped && !was_stopped_)
-    stopped_index(call_).put(call_.key.value(), {});
-  else if (was_stopped_ && !is_stopped)
-    stopped_index(call_).erase(call_.key.value());
-  was_stopped_ = is_stopped;
+  update_index(stopped_index, call_, std::exchange(was_stopped_, is_stopped), is_stopped);
 }
 
 }  // namespace quorate

@@ -147,26 +147,23 @@ bool run_turn::signal(const std::string& type) {
 
 bool run_turn::answer(const effect_wire::Answer& given, bool from_worker) {
   const auto& ticket = given.ticket();
-  auto* step = store_.open_step();
-  if (step == nullptr || ticket.run() != run_.id() || ticket.step() != run_.steps() - 1 ||
-      ticket.item() >= step->count())
+  const auto* state = store_.open_item(ticket);
+  if (state == nullptr)
     return false;
+  auto* step = store_.open_step();
   const auto item = static_cast<int>(ticket.item());
-  const auto& state = step->items(item);
   const auto is_task = step->kind() == workflow_wire::Step::PERFORM;
-
   const auto is_question =
       step->kind() == workflow_wire::Step::ASK || step->kind() == workflow_wire::Step::CALL;
   const auto has_failed = given.outcome().kind() == Outcome::FAILED;
-  if (state.done() || ticket.digest() != state.digest() ||
-      !(is_task ? from_worker || has_failed : is_question && !from_worker))
+  if (!(is_task ? from_worker || has_failed : is_question && !from_worker))
     return false;
   // The worker's cursor, which would free the events, waits for this command.
   effects_.allow_overflow();
   auto outcome = is_task ? checked_task_outcome(given.outcome(), *step) : given.outcome();
   if (outcome.kind() == Outcome::FAILED) {
     // A worker may report one attempt twice.
-    if (ticket.attempt() != state.attempt() || state.has_again_ms())
+    if (ticket.attempt() != state->attempt() || state->has_again_ms())
       return false;
     if (!count_failure(*step, item, outcome.body()))
       return true;
@@ -191,8 +188,7 @@ bool run_turn::count_failure(workflow_wire::Step& step, int item, const std::str
   auto pause_ms = step.pause_ms();
   if (pause_ms < task_pause_max_ms)
     pause_ms = std::min(pause_ms << std::min(state.attempt() - 1, 20U), task_pause_max_ms);
-  state.set_again_ms(now_ms_ + std::min<std::uint64_t>(
-                                   pause_ms, std::chrono::milliseconds{limits::timer_delay_max}.count()));
+  state.set_again_ms(now_ms_ + std::min(pause_ms, timer_delay_max_ms));
   return false;
 }
 
@@ -211,6 +207,10 @@ bool run_turn::cancel(const workflow_wire::Control& request) {
     return false;
   run_.set_cancel_requested(true);
   run_.set_cancel_reason(request.reason().substr(0, limits::run_text_bytes_max));
+  if (run_.status() == workflow_wire::STOPPED && run_.is_at_limit()) {
+    run_.set_status(workflow_wire::RUNNING);
+    run_.clear_reason();
+  }
   return true;
 }
 
@@ -243,9 +243,35 @@ bool run_turn::terminate(const workflow_wire::Control& request) {
   effects_.allow_overflow();
   if (auto* step = store_.open_step()) {
     step->set_cancelled(true);
-    store_.end_step(now_ms_);
+    progress_.abandon_step();
   }
   progress_.end(workflow_wire::TERMINATED, request.reason().substr(0, limits::run_text_bytes_max));
+  return true;
+}
+
+bool run_turn::erase() {
+  require_run();
+  if (!has_ended(run_))
+    throw rejection{"The run has not ended, so it cannot be erased. Cancel or terminate it first."};
+  progress_.cancel_timer();
+  detail::collection::clear_entity(call_);
+  return false;
+}
+
+bool run_turn::leave(const workflow_wire::Extension::Leave& request) {
+  if (!store_.exists() || has_ended(run_))
+    return false;
+  const auto call_id = called_run_id(request.ticket(), call_);
+  const auto is_leaving = [&](const effect_wire::Letter& waiter) {
+    return called_run_id(effect_rows::parse<effect_wire::Answer>(waiter.body()).ticket(), call_) == call_id;
+  };
+  auto& waiters = *run_.mutable_waiters();
+  waiters.erase(std::remove_if(waiters.begin(), waiters.end(), is_leaving), waiters.end());
+  if (request.cancel() && run_.call() == call_id) {
+    workflow_wire::Control control;
+    control.set_reason("its caller no longer waits");
+    static_cast<void>(cancel(control));
+  }
   return true;
 }
 

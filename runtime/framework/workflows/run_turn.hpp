@@ -25,6 +25,8 @@ public:
   [[nodiscard]] bool cancel(const workflow_wire::Control& request);
   [[nodiscard]] bool retry(const workflow_wire::Control& request);
   [[nodiscard]] bool terminate(const workflow_wire::Control& request);
+  [[nodiscard]] bool erase();
+  [[nodiscard]] bool leave(const workflow_wire::Extension::Leave& request);
 
   [[nodiscard]] bool is_new() const { return progress_.is_new(); }
 

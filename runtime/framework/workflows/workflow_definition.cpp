@@ -30,6 +30,23 @@ message_handler& add_handler(replicated_actor& actor, std::string_view name, sen
   return handler;
 }
 
+/// Lets an older message carry one kind of Extension. `handle` takes that and the call, and returns the encoded response.
+template <class Handle>
+void add_extension(message_handler& carrier, workflow_wire::Extension::WhatCase kind, const Handle& handle) {
+  carrier.run = [kind, handle, older = carrier.run](const handler_call& call) -> std::optional<std::string> {
+    workflow_wire::Extension request;
+    if (!is_extension(call.message) || level_of(call) < run_control_level ||
+        !request.ParseFromArray(call.message.data() + 1, static_cast<int>(call.message.size() - 1)) ||
+        request.what_case() != kind)
+      return older(call);
+    return handle(request, call);
+  };
+}
+
+std::string encoded_report(workflow_wire::Run run, const handler_call& call) {
+  return report_of(call.key.value(), std::move(run), effects_of(call).now_ms()).SerializeAsString();
+}
+
 }  // namespace
 
 bool start_run(const workflow_definition& flow, const handler_call& call) {
@@ -52,14 +69,16 @@ std::string run_ended_name() {
 
 void add_workflow_handlers(replicated_actor& actor, const std::shared_ptr<const workflow_definition>& flow) {
   using workflow_wire::Control;
+  using workflow_wire::Extension;
   namespace names = workflow_messages;
   actor.workflow = flow;
-  actor.splits.push_back({std::string{stopped_runs_map}, detail::collection_split::method::by_key,
-                          detail::collection_split::key_form::raw});
+  for (const auto name : {stopped_runs_map, task_runs_map})
+    actor.splits.push_back({std::string{name}, detail::collection_split::method::by_key,
+                            detail::collection_split::key_form::raw});
   const auto control = [flow](bool (run_turn::*record)(const Control&)) {
     return [flow, record](const Control& request, const handler_call& call) {
-      auto run = run_turn::execute(*flow, call, [&](run_turn& turn) { return (turn.*record)(request); });
-      return report_of(call.key.value(), std::move(run), effects_of(call).now_ms()).SerializeAsString();
+      return encoded_report(
+          run_turn::execute(*flow, call, [&](run_turn& turn) { return (turn.*record)(request); }), call);
     };
   };
   const auto always = [](std::string_view) { return true; };
@@ -68,6 +87,9 @@ void add_workflow_handlers(replicated_actor& actor, const std::shared_ptr<const 
   add_handler<Control>(actor, names::retry, sent_by::client_command, control(&run_turn::retry));
   add_handler<Control>(actor, names::terminate, sent_by::client_command, control(&run_turn::terminate))
       .frees_space = always;
+  add_extension(actor.handlers.back(), Extension::kErase, [flow](const Extension&, const handler_call& call) {
+    return encoded_report(run_turn::execute(*flow, call, &run_turn::erase), call);
+  });
 
   const auto answer = [flow](bool from_worker) {
     return [flow, from_worker](const effect_wire::Answer& given, const handler_call& call) {
@@ -82,6 +104,11 @@ void add_workflow_handlers(replicated_actor& actor, const std::shared_ptr<const 
                          run_turn::execute(*flow, call, &run_turn::wake);
                          return std::string{};
                        });
+  add_extension(actor.handlers.back(), Extension::kLeave,
+                [flow](const Extension& request, const handler_call& call) {
+                  run_turn::execute(*flow, call, [&](run_turn& turn) { return turn.leave(request.leave()); });
+                  return std::string{};
+                });
 
   add_handler<workflow_wire::Show>(actor, names::show, sent_by::client_query,
                                    [flow](const workflow_wire::Show& wanted, const handler_call& call) {

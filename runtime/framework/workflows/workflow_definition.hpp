@@ -23,6 +23,7 @@ struct step_request {
   bool is_absolute = false;  ///< `timeout_ms` counts from 1970
   std::uint32_t attempts_max = 0;
   double pause_ms = 0;
+  bool cancels_abandoned = false;
 };
 
 /// The views are valid until `run` ends.
@@ -40,6 +41,8 @@ public:
 
   /// Returns the outcomes of a step that has ended. Otherwise it begins the step if necessary, and leaves `run`.
   virtual std::vector<step_outcome> take(const step_request& wanted) = 0;
+  /// Returns the outcomes of the step that has thrown `cancelled`. Empty if there is none, or it had not begun.
+  [[nodiscard]] virtual std::vector<step_outcome> interrupted_outcomes() const = 0;
   [[noreturn]] virtual void restart(const std::string& type, std::string input) = 0;
   /// Stops the run, because the last outcome cannot be decoded.
   [[noreturn]] virtual void refuse_outcome() = 0;

@@ -96,7 +96,8 @@ TEST_CASE("the bank's questions and workflows keep their invariants under every 
   for (const std::string event :
        {"COMPLETED", "FAILED", "CANCELLED", "TERMINATED", "an account gets a reply", "a question fails",
         "a question times out", "a stopped run continues", "a signal is received", "a task is repeated",
-        "a task succeeds", "a call returns", "a run compensates", "a run restarts"})
+        "a task succeeds", "a call returns", "a task is abandoned", "a run is erased",
+        "a call cancels its run", "a run compensates", "a run restarts"})
     CHECK_MESSAGE(reached["payments: " + event] > 0, "no seed reaches this: " << event);
 }
 

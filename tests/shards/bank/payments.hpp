@@ -42,6 +42,14 @@ inline constexpr std::uint32_t task_attempts = 3;
   return id / ids_per_operation % 32 == 2;
 }
 
+/// This payment's review never ends by itself, so the call times out or is interrupted.
+[[nodiscard]] inline bool review_hangs(std::int64_t id) {
+  return id / ids_per_operation % 4 == 3;
+}
+[[nodiscard]] inline bool cancels_review(std::int64_t id) {
+  return id / ids_per_operation % 8 >= 4;
+}
+
 struct Question {
   std::string account;
   std::int64_t id = 0;
@@ -118,6 +126,7 @@ enum class fact : std::uint8_t {
   woken,
   cancel_requested,
   terminate_requested,
+  erased,
   // The engine's own events:
   offered,
   ended,
@@ -137,7 +146,8 @@ struct Note {
   std::int64_t due_ms = 0;  ///< a step must not time out before this
   bool has_right_caller = true;
   std::uint32_t version = 0;
-  QUORATE_FIELDS(Note, what, id, how, value, other, number, due_ms, has_right_caller, version)
+  bool is_abandoned = false;  ///< what a worker would have been told just before its report
+  QUORATE_FIELDS(Note, what, id, how, value, other, number, due_ms, has_right_caller, version, is_abandoned)
 };
 
 }  // namespace quorate::testing::bank::payments
@@ -256,6 +266,8 @@ struct review {
   std::int64_t run(const Question& m, flow& steps) const {  // NOLINT(modernize-use-nodiscard)
     if (m.id / ids_per_operation % 2 == 0)
       steps.sleep(std::chrono::milliseconds{10});
+    if (review_hangs(m.id))
+      steps.sleep(std::chrono::days{7});
     if (is_closed(m.account))
       throw rejection{"the account is closed"};
     return echo(m, steps.caller());
@@ -330,7 +342,10 @@ private:
     note_result(fact::performed, Question{{}, task.id, {}, {}}, due_ms,
                 steps_.perform<std::int64_t>(task, {task_attempts, std::chrono::milliseconds{10}, timeout}));
     const auto subject = head(input_.payees.front(), slot::review);
-    note_result(fact::reviewed, subject, 0, steps_.call<review>(review_name, subject));
+    call_options options{.cancel_abandoned = cancels_review(input_.id)};
+    if (review_hangs(input_.id))
+      options.timeout = wait;
+    note_result(fact::reviewed, subject, 0, steps_.call<review>(review_name, subject, options));
   }
 
   [[nodiscard]] std::int64_t credit_payees() {

@@ -22,6 +22,12 @@ struct task_model {
   std::set<std::int64_t> offered;  ///< attempts
   std::set<std::int64_t> failed;
   std::optional<std::pair<outcome, std::int64_t>> result;
+  bool has_ended = false;  ///< its step has, with or without a result
+
+  [[nodiscard]] bool awaits(const Note& report) const {
+    return report.other == id && !result && !has_ended && offered.contains(report.number) &&
+           !failed.contains(report.number);
+  }
 
   void report(const Note& note) {
     if (note.other != id || result)
@@ -42,6 +48,10 @@ public:
       : scope_(scope), result_(result), settled_(settled) {}
 
   void add(const dated_note& note) {
+    const auto is_awaited = run_ && !run_->ended_ms && run_->task.awaits(note);
+    if (note.what == fact::reported && scope_.is_whole && note.is_abandoned == is_awaited)
+      result_.fail("abandoned tasks",
+                   label(note) + (is_awaited ? " would not be begun" : " would be begun in vain"));
     if (note.what == fact::started && !run_)
       run_ = run{.round = note.id, .version = note.version};
     else if (!run_ && note.what != fact::reported)
@@ -86,6 +96,8 @@ private:
       result_.fail("ends", label(note) + " follows the end of its run");
     if (note.what == fact::signalled)
       result_.fail("signals", label(note) + " was accepted after the end of its run");
+    if (note.what == fact::erased)
+      return run_.reset();
     if (note.what != fact::woken)
       return;
     if (note.time_ms < ended.ended_ms.value_or(0) + retention.count())
@@ -101,6 +113,8 @@ private:
       open.is_cancel_requested = true;
     } else if (note.what == fact::terminate_requested) {
       open.implied = workflow_wire::TERMINATED;
+    } else if (note.what == fact::erased) {
+      result_.fail("ends", label(note) + " erases a run that has not ended");
     } else if (note.what == fact::reported) {
       open.task.report(note);
     } else if (note.what == fact::offered) {
@@ -159,6 +173,8 @@ private:
   /// Works out how the run has to end.
   void update_outlook(run& open, const Note& note) {
     const auto place = note.id % ids_per_round;
+    if (note.what == fact::performed || note.what == fact::interrupted)
+      open.task.has_ended = true;
     if (note.what == fact::answered && place == slot::debit && note.how != outcome::ok)
       open.implied = workflow_wire::FAILED;
     if (note.what == fact::answered && place >= slot::first_credit && note.how == outcome::ok)
@@ -223,6 +239,16 @@ notes_by_id audit_questions(std::span<const group_notes> groups, std::set<std::i
   return bookings;
 }
 
+/// No payment waits any more, so each review that hangs has been left.
+void audit_review(const workflow_wire::Report& review, verdict& result) {
+  const auto id = std::stoll(review.key());
+  const auto is_cancelled = review.run().status() == workflow_wire::CANCELLED;
+  if (review.callers() > 0 && review_hangs(id))
+    result.fail("called runs", "the review " + review.key() + " counts a caller that no longer waits");
+  if (cancels_review(id) ? review_hangs(id) && !is_cancelled : is_cancelled)
+    result.fail("called runs", "the review " + review.key() + " has not been treated as its call has asked");
+}
+
 void audit_group(const group_notes& group, const std::function<key_model&(const std::string&)>& model_of,
                  verdict& result) {
   std::int64_t balance = 0;
@@ -259,6 +285,10 @@ void audit_payments(std::span<const group_notes> groups, audit_scope scope, verd
   }
   // A restored group asks again, and loses the answers since its backup.
   if (scope.is_whole) {
+    for (const auto& group : groups)
+      for (const auto& review : group.reviews.runs())
+        if (scope.has_right_clocks)
+          audit_review(review, result);
     std::map<std::int64_t, std::int64_t> sums;
     for (const auto& [id, booking] : audit_questions(groups, settled, result))
       sums[round_of(id)] += booking->number;

@@ -20,6 +20,7 @@ struct group_notes {
   std::vector<dated_note> notes;  ///< in the order of their events
   std::int64_t balance = 0;
   workflow_wire::Listing payments;
+  workflow_wire::Listing reviews;
   effect_wire::DeadLetters dead;
 };
 
@@ -30,7 +31,7 @@ struct audit_scope {
 };
 
 /// The checks "ends", "signals", "tasks", "cancellations", "versions", "timers", "late replies", "callers", "questions",
-/// "money" and "progress".
+/// "abandoned tasks", "called runs", "money" and "progress".
 void audit_payments(std::span<const group_notes> groups, audit_scope scope, verdict& result);
 
 }  // namespace quorate::testing::bank::payments

@@ -56,7 +56,7 @@ void reply_arrives(handling& next) {
 }
 
 void ended_run_is_terminated(handling& next) {
-  if (next.is_for_payment(workflow_messages::terminate))
+  if (next.is_for_payment(workflow_messages::terminate) && !is_extension(next.message))
     next.edit_run([](run_store& stored) { stored.run().set_status(workflow_wire::RUNNING); });
 }
 
@@ -116,8 +116,35 @@ void cancellation_is_dropped(handling& next) {
 }
 
 void review_never_wakes(handling& next) {
-  if (next.call.actor == review_name && next.handler.name == workflow_messages::wake)
+  if (next.call.actor == review_name && next.handler.name == workflow_messages::wake &&
+      !is_extension(next.message))
     next.times = 0;
+}
+
+void unfinished_run_is_erased(handling& next) {
+  if (next.is_for_payment(workflow_messages::terminate) && is_extension(next.message))
+    next.edit_run([](run_store& stored) { stored.run().set_status(workflow_wire::TERMINATED); });
+}
+
+void every_task_is_awaited(handling& next) {
+  if (next.is_for_payment(workflow_messages::show))
+    next.times = 0;
+}
+
+void caller_never_leaves(handling& next) {
+  if (next.call.actor == review_name && is_extension(next.message) &&
+      next.handler.name == workflow_messages::wake)
+    next.times = 0;
+}
+
+template <bool Cancels>
+void leaving_ignores_the_option(handling& next) {
+  if (next.call.actor != review_name || next.handler.name != workflow_messages::wake ||
+      !is_extension(next.message))
+    return;
+  auto request = effect_rows::parse<workflow_wire::Extension>(next.message.substr(1));
+  request.mutable_leave()->set_cancel(Cancels);
+  next.message = encode_extension(request);
 }
 
 constexpr bank_mutant all_payment_mutants[] = {
@@ -133,6 +160,11 @@ constexpr bank_mutant all_payment_mutants[] = {
     {"a retry ends a wait", "timers", in_handlers<retry_ends_wait>, busy},
     {"a cancellation is dropped", "cancellations", in_handlers<cancellation_is_dropped>, busy},
     {"a called run never wakes", "progress", in_handlers<review_never_wakes>, busy},
+    {"an unfinished run is erased", "ends", in_handlers<unfinished_run_is_erased>, busy},
+    {"every task is awaited", "abandoned tasks", in_handlers<every_task_is_awaited>, busy},
+    {"a caller never leaves", "called runs", in_handlers<caller_never_leaves>, busy},
+    {"every abandoned run is cancelled", "called runs", in_handlers<leaving_ignores_the_option<true>>, busy},
+    {"no abandoned run is cancelled", "called runs", in_handlers<leaving_ignores_the_option<false>>, busy},
 };
 
 }  // namespace

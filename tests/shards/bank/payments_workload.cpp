@@ -37,6 +37,8 @@ std::optional<Note> note_for(std::string_view type, std::string_view message) {
                 task_id(answer.ticket()),
                 answer.ticket().attempt()};
   }
+  if (type == names::terminate && is_extension(message))
+    return Note{fact::erased};
   if (type == names::wake)
     return Note{fact::woken};
   if (type == names::cancel)
@@ -46,10 +48,18 @@ std::optional<Note> note_for(std::string_view type, std::string_view message) {
 
 /// A note is undone with its message if the run rejects that.
 void note_messages(replicated_actor& actor) {
+  const auto is_abandoned = [show = actor.find(names::show)->run](handler_call call) {
+    workflow_wire::Show check;
+    *check.mutable_task() = effect_rows::parse<effect_wire::Answer>(call.message).ticket();
+    const auto encoded = check.SerializeAsString();
+    call.message = encoded;
+    return is_task_abandoned(show(call).value());
+  };
   for (auto& handler : actor.handlers)
-    handler.run = [type = handler.name, proceed = handler.run](const handler_call& call) {
+    handler.run = [type = handler.name, proceed = handler.run, is_abandoned](const handler_call& call) {
       if (auto note = note_for(type, call.message)) {
         note->version = call.version;
+        note->is_abandoned = note->what == fact::reported && is_abandoned(call);
         effects_of(call).publish(call, {message_name<Note>(), encode_value(*note)});
       }
       return proceed(call);
@@ -113,9 +123,8 @@ group_notes read_notes(bool central, const store_view& machine_rows) {
   group.balance = decode_value<std::int64_t>(query(ledger_call(central, Total{}))).value_or(0);
   workflow_wire::List all;
   all.set_limit(limits::listed_runs_max);
-  if (!central)
-    group.payments = effect_rows::parse<workflow_wire::Listing>(
-        query(call_for(workflow_request(payment_name, names::list, std::nullopt, all))));
+  (central ? group.reviews : group.payments) = effect_rows::parse<workflow_wire::Listing>(query(
+      call_for(workflow_request(central ? review_name : payment_name, names::list, std::nullopt, all))));
   const auto rows = rows_of_actors(machine_rows);
   group.dead = read_dead_letters(*rows);
   rows->scan(effect_rows::event, store_keys::end_of(effect_rows::event),
@@ -222,6 +231,8 @@ public:
       return call_for(encode_request<workflow<payment>>(payment_name, draw_payment(key, id, random)));
     if (kind < 72)
       return call_for(encode_request<workflow<payment>>(payment_name, Approve{key, {}, id}));
+    if (kind >= 80 && kind < 85)
+      return call_for(erase_run_request(payment_name, key));
     workflow_wire::Control control;
     control.set_reason(std::to_string(number));
     const auto verb = kind < 77 ? names::cancel : kind < 80 ? names::terminate : names::retry;
@@ -310,6 +321,10 @@ void count_notes(std::span<const group_notes> groups, report& to) {
       count("a task is repeated", note.what == fact::offered && note.number > 0);
       count("a task succeeds", note.what == fact::performed && is_ok);
       count("a call returns", note.what == fact::reviewed && is_ok);
+      count("a task is abandoned", note.is_abandoned);
+      count("a run is erased", note.what == fact::erased);
+      count("a call cancels its run",
+            note.what == fact::reviewed && !is_ok && review_hangs(note.id) && cancels_review(note.id));
       count("a run compensates", note.what == fact::interrupted);
       count("a run restarts", note.what == fact::restarted);
       count("version 2", note.what == fact::answered && note.version == 2);

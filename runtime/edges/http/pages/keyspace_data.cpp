@@ -86,6 +86,8 @@ constexpr auto keyspace_rows = std::to_array<keyspace_row>({
     {post_run_cancel, shard_choice::by_key, "services"},
     {post_run_retry, shard_choice::by_key, "services"},
     {post_run_terminate, shard_choice::by_key, "services"},
+    {post_run_erase, shard_choice::by_key, "services"},
+    {get_task, shard_choice::by_key, "services"},
     {post_task_outcome, shard_choice::by_key, "services"},
     {get_runs, shard_choice::merged, "services"},
     {delete_pool_fences, shard_choice::none, "services"},

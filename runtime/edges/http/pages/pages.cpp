@@ -79,10 +79,12 @@ constexpr std::array<std::string_view, 5> retention_parameters{"max_events", "ma
 constexpr std::array<std::string_view, 4> event_trim_parameters{"from", "before", "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 4> show_run_parameters{"key", "consistency", "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 3> run_result_parameters{"key", "timeout_ms", "wait"};
-constexpr std::array<std::string_view, 8> run_list_parameters{"status", "prefix",      "check",      "limit",
-                                                              "from",   "consistency", "timeout_ms", "wait"};
+constexpr std::array<std::string_view, 9> run_list_parameters{
+    "status", "prefix", "check", "task_waited_ms", "limit", "from", "consistency", "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 4> end_run_parameters{"key", "reason", "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 4> retry_run_parameters{"key", "resend", "timeout_ms", "wait"};
+constexpr std::array<std::string_view, 3> erase_run_parameters{"key", "timeout_ms", "wait"};
+constexpr std::array<std::string_view, 3> task_parameters{"task", "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 1> winner_parameters{"node"};
 
 /// It acts on this node alone, and does not need the log.
@@ -325,6 +327,8 @@ constexpr auto table = std::to_array<http_page>({
     {{post}, "/workflows/{name}/cancel", write, end_run_parameters, post_run_cancel, bytes_answer},
     actor_admin_page(post, "/workflows/{name}/retry", retry_run_parameters, post_run_retry),
     actor_admin_page(post, "/workflows/{name}/terminate", end_run_parameters, post_run_terminate),
+    actor_admin_page(post, "/workflows/{name}/erase", erase_run_parameters, post_run_erase),
+    {{get}, "/workflows/{name}/tasks", read, task_parameters, get_task, bytes_answer},
     {{post}, "/workflows/{name}/tasks", write, access_parameters, post_task_outcome, bytes_answer},
     {{get},
      "/access",

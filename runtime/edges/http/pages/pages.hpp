@@ -138,6 +138,8 @@ handler get_runs;
 handler post_run_cancel;
 handler post_run_retry;
 handler post_run_terminate;
+handler post_run_erase;
+handler get_task;
 handler post_task_outcome;
 handler get_pools;
 /// `page_request::name` is "POOL/MESSAGE".

@@ -99,6 +99,7 @@ void append_run(std::string& out, const workflow_wire::Report& report) {
   append_number_if_set(out, "ended_ms", run.ended_ms());
   append_number_if_set(out, "restarts", run.restarts());
   append_number_if_set(out, "waiting_signals", run.signals());
+  append_number_if_set(out, "waiting_callers", report.callers());
   if (run.cancel_requested())
     out += R"(,"cancel_requested":true)";
   if (report.has_open() && !has_ended(run))

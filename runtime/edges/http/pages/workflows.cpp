@@ -94,7 +94,7 @@ http_answer report_answer(void (*append)(std::string&, const workflow_wire::Repo
 
 /// Sends a request whose response is a Report to the run that the parameter "key" names.
 page_result request_report_of_run(const page_request& asked, const edge_backend& node,
-                                  std::string_view message, const google::protobuf::MessageLite& body) {
+                                  const std::function<actor_request(std::string_view key)>& encode) {
   if (auto refusal = refuse_workflow(asked.name, node))
     return std::move(*refusal);
   const auto* key = asked.query.find("key");
@@ -102,12 +102,17 @@ page_result request_report_of_run(const page_request& asked, const edge_backend&
     return bad_parameter(R"(The parameter "key" is required; it names the run.)");
   if (key->size() > limits::actor_key_bytes_max)
     return too_large_answer("key", "actor_key_bytes_max", limits::actor_key_bytes_max);
-  auto call = workflow_call(workflow_request(asked.name, message, *key, body),
-                            std::bind_front(report_answer, append_run));
+  auto call = workflow_call(encode(*key), std::bind_front(report_answer, append_run));
   if (call.request.kind == request_kind::read)
     if (auto wrong = read_consistency(asked.query, call.request.kind))
       return std::move(*wrong);
   return call;
+}
+
+page_result request_report_of_run(const page_request& asked, const edge_backend& node,
+                                  std::string_view message, const google::protobuf::MessageLite& body) {
+  return request_report_of_run(
+      asked, node, [&](std::string_view key) { return workflow_request(asked.name, message, key, body); });
 }
 
 page_result control_run(const page_request& asked, const edge_backend& node, std::string_view message) {
@@ -190,13 +195,16 @@ void add_readable_ranges(workflow_wire::List& list, const page_request& asked, c
 /// Reads the parameters of a list but "prefix". Returns what is wrong with them.
 std::optional<std::string> read_run_filter(const http_query& query, workflow_wire::List& list) {
   std::uint64_t limit = 100;
+  std::uint64_t task_waited_ms = 0;
   auto check = false;
   for (const auto& wrong :
-       {query.read("limit", 1, limits::listed_runs_max, limit), query.read_flag("check", check)})
+       {query.read("limit", 1, limits::listed_runs_max, limit), query.read_flag("check", check),
+        query.read("task_waited_ms", 1, INT64_MAX, task_waited_ms)})
     if (wrong)
       return wrong;
   list.set_limit(static_cast<std::uint32_t>(limit));
   list.set_check(check);
+  list.set_task_waited_ms(task_waited_ms);
   if (const auto* from = query.find("from")) {
     const auto key = encoding::from_hex(*from);
     if (!key)
@@ -337,6 +345,29 @@ page_result post_run_retry(const page_request& asked, const edge_backend& node) 
 
 page_result post_run_terminate(const page_request& asked, const edge_backend& node) {
   return control_run(asked, node, workflow_messages::terminate);
+}
+
+page_result post_run_erase(const page_request& asked, const edge_backend& node) {
+  if (auto refusal = refuse_workflow(asked.name, node))
+    return std::move(*refusal);
+  if (auto refusal = refuse_below_level(node, run_control_level, "Erasing a run"))
+    return std::move(*refusal);
+  return request_report_of_run(asked, node, std::bind_front(erase_run_request, asked.name));
+}
+
+page_result get_task(const page_request& asked, const edge_backend& node) {
+  if (auto refusal = refuse_workflow(asked.name, node))
+    return std::move(*refusal);
+  const auto* token = asked.query.find("task");
+  const auto event = token != nullptr ? parse_task_token(*token) : std::nullopt;
+  if (!event || event->from().actor() != asked.name)
+    return bad_parameter(R"(The parameter "task" must be that of an event of )" + in_quotes(asked.name) +
+                         ".");
+  return workflow_call(task_check_request(asked.name, event->from().key(), event->task().ticket()),
+                       [](std::string_view response) {
+                         return http_answer{.body = is_task_abandoned(response) ? R"({"abandoned":true})"
+                                                                                : R"({"abandoned":false})"};
+                       });
 }
 
 page_result post_task_outcome(const page_request& asked, const edge_backend& node) {
