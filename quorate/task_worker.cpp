@@ -42,7 +42,7 @@ public:
   void on_exit() override { worker_.receiver = nullptr; }
 
 private:
-  static constexpr duration retry_pause = std::chrono::milliseconds{500};
+  static constexpr duration report_pause = std::chrono::milliseconds{500};
 
   caf::skippable_result begin(const caf::message& task) {
     if (task.size() != 2 || !task.match_element<event_info>(1))
@@ -59,35 +59,32 @@ private:
     ticket.ParseFromString(info.task);
     submit(task_check_request(workflow_, info.key.value_or(""), ticket),
            [this, task, promise](const backend::response& response) {
-             if (response.code == errc::ok && is_task_abandoned(response.body.view()))
+             // The consumer repeats the task for as long as it has the lease, and counts no attempt.
+             if (response.code != errc::ok)
+               return finish(*promise,
+                             caf::make_error(request_error::not_executed, std::string{response.body.view()},
+                                             std::string{to_string(response.code)}));
+             if (is_task_abandoned(response.body.view()))
                return finish(*promise, {});
              if (is_worker_down_)
                return finish(*promise, caf::make_error(caf::sec::request_receiver_down));
-             if (response.code != errc::ok)
-               return finish(*promise, error_of(response));
              hand_to_worker(task, promise);
            });
     return caf::delegated<caf::message>{};
   }
 
   void hand_to_worker(const caf::message& task, const std::shared_ptr<caf::response_promise>& promise) {
-    worker_.request(
-        this, worker_.receiver, task,
-        [this, info = task.get_as<event_info>(1), promise](const auto& encoded) {
-          const auto error = encoded ? caf::error{} : encoded.error();
-          // The task is not at fault: its worker has gone, has the wrong signature, or could not pass it on.
-          if (error == caf::sec::request_receiver_down || error == caf::sec::unexpected_message ||
-              error == caf::sec::unexpected_response || error == request_error::not_executed)
-            return finish(*promise, error);
-          submit(
-              workflow_request(workflow_, workflow_messages::task_done, info.key, answer_for(info, encoded)),
-              [this, promise](const backend::response& response) { finish(*promise, error_of(response)); });
-        });
-  }
-
-  [[nodiscard]] static caf::error error_of(const backend::response& response) {
-    return response.code == errc::ok ? caf::error{}
-                                     : detail::to_error({response.code, std::string{response.body.view()}});
+    worker_.request(this, worker_.receiver, task,
+                    [this, info = task.get_as<event_info>(1), promise](const auto& encoded) {
+                      const auto error = encoded ? caf::error{} : encoded.error();
+                      // The task is not at fault: its worker has gone, has the wrong signature, or could not pass it on.
+                      if (error == caf::sec::request_receiver_down || error == caf::sec::unexpected_message ||
+                          error == caf::sec::unexpected_response || error == request_error::not_executed)
+                        return finish(*promise, error);
+                      report(workflow_request(workflow_, workflow_messages::task_done, info.key,
+                                              answer_for(info, encoded)),
+                             promise);
+                    });
   }
 
   [[nodiscard]] effect_wire::Answer answer_for(const event_info& info,
@@ -107,15 +104,21 @@ private:
     return answer;
   }
 
-  /// Repeats the request through an outage, which is cheaper than repeating the task. `then` gets the last response.
-  void submit(const actor_request& encoded, const std::function<void(const backend::response&)>& then) {
-    const auto answered = [this, encoded, then](const backend::response& response) {
+  /// Repeats the command through an outage, which is cheaper than repeating the task.
+  void report(const actor_request& command, const std::shared_ptr<caf::response_promise>& promise) {
+    submit(command, [this, command, promise](const backend::response& response) {
       const auto code = response.code;
-      if (code == errc::ok || code == errc::forbidden || code == errc::invalid_command ||
-          code == errc::precondition_failed || code == errc::shutting_down || is_worker_down_)
-        return then(response);
-      run_delayed(retry_pause, [this, encoded, then] { submit(encoded, then); });
-    };
+      if (code == errc::ok)
+        return finish(*promise, {});
+      if (code == errc::forbidden || code == errc::invalid_command || code == errc::precondition_failed ||
+          code == errc::shutting_down || is_worker_down_)
+        return finish(*promise, detail::to_error({code, std::string{response.body.view()}}));
+      run_delayed(report_pause, [this, command, promise] { report(command, promise); });
+    });
+  }
+
+  /// Calls `answered` on this actor's thread.
+  void submit(const actor_request& encoded, const std::function<void(const backend::response&)>& answered) {
     backend::request request{encoded.is_query, encoded.key, encoded.body, {}};
     if (!keyspace_.empty())
       request.shards = {.keyspace = keyspace_, .machine = std::string{actor_machine_name}};

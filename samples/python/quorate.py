@@ -1755,29 +1755,30 @@ class _TaskHandler:
     def _without_result(event: Event, kind: str, reason: str) -> str:
         return json.dumps({"task": event.task, kind: reason.encode(errors="replace").decode()[:250]})
 
+    def _ask(self, method: str, path: str, body: str | None = None) -> Any:
+        client = self.clients.setdefault(threading.get_ident(), self.cluster._copy())
+        return client._parse(client._ask(method, path, body, _BUILT_IN, False), False)
+
     def _is_abandoned(self, task: str) -> bool:
-        path = self.path + "?task=" + urllib.parse.quote(task)
+        """After Unreachable, the worker repeats the task while it has the lease, and counts no attempt."""
         try:
-            return bool(self._ask("GET", path, None, "a task is not begun yet")["abandoned"])
+            return bool(self._ask("GET", self.path + "?task=" + urllib.parse.quote(task))["abandoned"])
         except Refused as refused:
             if refused.status not in (405, 414, 431):
                 raise
             return False  # The node is of an earlier release, or a proxy refuses so long a key.
 
     def _send(self, report: str) -> None:
-        self._ask("POST", self.path, report, "a task's outcome is not reported yet")
-
-    def _ask(self, method: str, path: str, body: str | None, warning: str) -> Any:
-        """Repeats the request through an outage, which is harmless and cheaper than repeating the task."""
-        client = self.clients.setdefault(threading.get_ident(), self.cluster._copy())
+        """Repeats the report through an outage, which is harmless and cheaper than repeating the task."""
         while True:
             try:
-                return client._parse(client._ask(method, path, body, _BUILT_IN, False), False)
+                self._ask("POST", self.path, report)
+                return
             except (Unreachable, Refused) as failure:
                 is_final = isinstance(failure, Refused) and failure.status != 507  # A full disk is an outage.
                 if is_final or self.stop.wait(_WORKER_RETRY_SECONDS):
                     raise
-                _log.warning("quorate: %s: %s", warning, failure)
+                _log.warning("quorate: a task's outcome is not reported yet: %s", failure)
 
 
 @dataclasses.dataclass

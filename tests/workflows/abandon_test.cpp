@@ -18,6 +18,13 @@ script::function parent_and_child(quorate::call_options options) {
   };
 }
 
+/// Describes the actor "bank" as if it were a workflow.
+struct mistaken_bank {
+  static constexpr std::string_view keyspace = accounts::keyspace;
+  static std::string key(const Add& add) { return add.name; }
+  std::int64_t run(const Add&, quorate::flow&) const { return 0; }
+};
+
 }  // namespace
 
 TEST_CASE("a worker does not begin a task that no run waits for") {
@@ -100,6 +107,15 @@ TEST_CASE("a call can cancel the run that it has started") {
     expected = run_status::running;
   }
   CHECK(o.show("child").status == expected);
+}
+
+TEST_CASE("a run that calls an actor which is no workflow can be terminated") {
+  office o{[](const Begin&, quorate::flow& flow) {
+    return flow.call<mistaken_bank>("bank", Add{"ada", 1}).reason();
+  }};
+  static_cast<void>(o.cluster.request(o.runs, Begin{"a"}));
+  REQUIRE(o.cluster.call(o.runs, quorate::terminate_run{"a"}));
+  CHECK(o.show("a").status == run_status::terminated);
 }
 
 TEST_CASE("braces after a call's input are a timeout unless they name options") {

@@ -4,6 +4,7 @@
 #include "actors/handler_guard.hpp"
 #include "actors/hash.hpp"
 #include "actors/wording.hpp"
+#include "runtime/framework/replicated/actor_features.hpp"
 
 #include <algorithm>
 
@@ -67,7 +68,11 @@ std::uint64_t run_progress::next_run_id() {
 
 void run_progress::abandon_step() {
   const auto& step = *store_.open_step();
-  const auto calls = step.kind() == workflow_wire::Step::CALL ? store_.read_calls() : workflow_wire::Calls{};
+  // A call may name an actor that is no workflow, which would reject the message.
+  const auto has_called_runs =
+      step.kind() == workflow_wire::Step::CALL &&
+      actor_features::version_for_actors(call_.rows, step.target(), workflow_messages::wake) != 0;
+  const auto calls = has_called_runs ? store_.read_calls() : workflow_wire::Calls{};
   for (int item = 0; item < calls.keys_size(); ++item) {
     if (step.items(item).done())
       continue;
