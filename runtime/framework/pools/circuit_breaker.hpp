@@ -14,7 +14,7 @@ namespace quorate {
 class circuit_breaker {
 public:
   static constexpr std::uint32_t score_max = 5;
-  static constexpr std::uint64_t responses_per_probe = 64;
+  static constexpr std::uint64_t responses_per_probe = 128;
   static constexpr duration probe_pause_min = std::chrono::milliseconds{250};
   static constexpr duration probe_pause_max = std::chrono::seconds{30};
 
