@@ -19,7 +19,14 @@ export async function checkWorkflows({page, check, expect, has, noFaults, attack
       const {html, render} = await import("/console/preact-htm.js");
       const {Workflows} = await import("/console/workflows.js");
       const props = {workflows: [{name: "w", keyspace: "k"}], view: {keyspaces: []}, mayChange: true};
-      render(html`<${Workflows} ...${props} />`, document.querySelector("body > main"));
+      const {Dialog, onDialog} = await import("/console/actions.js");
+      const show = dialog =>
+        render(
+          html`<${Workflows} ...${props} />${dialog && html`<${Dialog} ...${dialog} close=${() => show(null)} />`}`,
+          document.querySelector("body > main"),
+        );
+      onDialog(show);
+      show(null);
     },
     {
       "/keyspaces/k/workflows/w/runs?limit=25&from=&status=&prefix=": {runs: [run], next: null},
