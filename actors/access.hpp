@@ -51,6 +51,13 @@ bool inspect(Inspector& f, principal& x) {
                             f.field("token", x.token), f.field("direct", x.direct));
 }
 
+/// The types that a request sends to an actor. A grant that names one can cover only its own need, which is the request's first
+/// or second. The other needs are those of a wait, for example.
+struct sent_messages {
+  std::string_view message = {};
+  std::string_view start = {};  ///< the input that comes with a signal
+};
+
 /// What somebody may do.
 enum class access_verb : std::uint8_t {
   read,     ///< keys of a state machine

@@ -27,10 +27,32 @@ concept handles_query = requires(const Class& actor, const Message& message, con
   actor.on(message, readable);
 };
 
+namespace detail {
+
+/// What a workflow returns for a signal whose Response may come later.
+template <class Response>
+struct later_response {
+  std::string receipt;
+};
+
+template <class Returned>
+struct response_in : std::type_identity<Returned> {};
+template <class Response>
+struct response_in<later_response<Response>> : std::type_identity<Response> {};
+
+template <class Class, class Message>
+using returned_t = std::remove_cvref_t<decltype(std::declval<const Class&>().on(
+    std::declval<const Message&>(), std::declval<state&>()))>;
+
+template <class Class, class Message>
+inline constexpr bool responds_later =
+    !std::is_same_v<returned_t<Class, Message>, typename response_in<returned_t<Class, Message>>::type>;
+
+}  // namespace detail
+
 /// The type that the overload returns, which may be void.
 template <class Class, class Message>
-using response_t = std::remove_cvref_t<decltype(std::declval<const Class&>().on(
-    std::declval<const Message&>(), std::declval<state&>()))>;
+using response_t = typename detail::response_in<detail::returned_t<Class, Message>>::type;
 
 /// Returns `Class::key(message)` as a string, or nothing if Class defines no key for this type.
 template <class Class, class Message>

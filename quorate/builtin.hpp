@@ -50,6 +50,12 @@ struct subscription_ended {
   caf::error reason = {};
 };
 
+/// An encoded input of a workflow. See `start_with`.
+struct run_start {
+  std::string type;
+  std::string body;
+};
+
 /// Settings of one request to a replicated actor. See `with_options`.
 struct request_options {
   /// Of a command: another one with the same key, sent by the same user to the same shard, gets the first one's result
@@ -58,6 +64,10 @@ struct request_options {
   std::string idempotency_key = {};
   /// Of a query: any one replica responds, also without a majority. Its state may be stale.
   bool local = false;
+  /// Of a workflow's signal: starts the run in the same command if the key has none. It needs feature level 9.
+  std::optional<run_start> start = {};
+  /// Of an awaited_signal: how long to wait once the run has the signal. From 1 ms to 365 days.
+  std::chrono::milliseconds response_timeout = std::chrono::seconds{30};
 };
 
 /// The second argument of a handler for the events of a replicated actor.
@@ -73,6 +83,10 @@ struct event_info {
   std::string task = {};      ///< names that attempt for `serve_tasks`
   /// In its shard's stream; positions ascend with gaps. To resume after this event, follow from `position + 1`.
   std::uint64_t position = 0;
+  /// Of a task: names its attempt for `task_heartbeat`, `complete_task` and `fail_task`, in any process and language.
+  std::string token = {};
+  std::string progress =
+      {};  ///< of a task from `serve_tasks`: what the last heartbeat of an earlier attempt has reported
 };
 
 /// Settings of `cluster_access::follow`.

@@ -43,6 +43,8 @@ actor_request detail::apply_options(actor_request request, const caf::message& m
     throw std::invalid_argument{"request_options::local applies only to queries"};
   if (options.idempotency_key.size() > 255)
     throw std::invalid_argument{"request_options::idempotency_key may have 255 bytes"};
+  if (options.start)
+    request = starting_with(std::move(request), options.start->type, options.start->body);
   request.linearizable = !options.local;
   if (!request.is_query)
     request.idempotency = options.idempotency_key;

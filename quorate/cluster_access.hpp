@@ -137,12 +137,21 @@ struct typed_handle<Class, message_list<Messages...>> {
     }
   }
 
+  template <class Message>
+  static handle_operation operation(const std::string& name) {
+    handle_operation plain{caf::type_id_v<Message>,
+                           [name](const caf::message& m) {
+                             return apply_options(encode_request<Class>(name, m.get_as<Message>(0)), m);
+                           },
+                           &decode<Message>};
+    if constexpr (responds_later<Class, Message>)
+      return with_later_response(std::move(plain), name, &decode_result<response_t<Class, Message>>);
+    else
+      return plain;
+  }
+
   static std::vector<handle_operation> operations(const std::string& name) {
-    return {{caf::type_id_v<Messages>,
-             [name](const caf::message& m) {
-               return apply_options(encode_request<Class>(name, m.get_as<Messages>(0)), m);
-             },
-             &decode<Messages>}...};
+    return {operation<Messages>(name)...};
   }
 };
 

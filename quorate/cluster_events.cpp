@@ -40,6 +40,7 @@ event_reader_setup reader_of(std::shared_ptr<backend> connection, const std::str
       info.id = task_id(event.task().ticket());
       info.attempt = event.task().ticket().attempt() + 1;
       info.task = event.task().ticket().SerializeAsString();
+      info.token = task_token(event);
     }
     // The user's `inspect` may throw.
     try {

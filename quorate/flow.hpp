@@ -7,70 +7,15 @@
 // noexcept function.
 #pragma once
 
+#include "quorate/flow_types.hpp"
 #include "quorate/state.hpp"
-#include "runtime/framework/workflows/workflow_definition.hpp"
 
 #include <caf/type_id.hpp>
 
+#include <tuple>
 #include <variant>
 
 namespace quorate {
-
-/// Any std::chrono duration converts to it.
-using flow_duration = std::chrono::duration<double, std::milli>;
-
-/// The response to a question, a task or a call; or else why there is none.
-template <class Value>
-class step_result {
-public:
-  using value_type = std::conditional_t<std::is_void_v<Value>, std::monostate, Value>;
-
-  explicit step_result(value_type value) : value_(std::move(value)) {}
-  step_result(bool timed_out, std::string reason) : timed_out_(timed_out), reason_(std::move(reason)) {}
-
-  /// Whether the step has succeeded, whatever its value is.
-  explicit operator bool() const { return value_.has_value(); }
-  /// Whether its timeout has passed. The question or task may still take effect.
-  [[nodiscard]] bool timed_out() const { return timed_out_; }
-  /// The text of the rejection, or of a task's last failure.
-  [[nodiscard]] const std::string& reason() const { return reason_; }
-
-  /// If the step has not succeeded, these throw a `rejection` with the reason, which ends the run as failed.
-  const value_type& value() const& {  // NOLINT(modernize-use-nodiscard): it also serves as a check
-    if (!value_)
-      throw rejection{reason_};
-    return *value_;
-  }
-  value_type value() && { return std::as_const(*this).value(); }
-  [[nodiscard]] const value_type& operator*() const& { return value(); }
-  [[nodiscard]] value_type operator*() && { return std::as_const(*this).value(); }
-  [[nodiscard]] const value_type* operator->() const { return &value(); }
-
-private:
-  std::optional<value_type> value_;
-  bool timed_out_ = false;
-  std::string reason_;
-};
-
-/// Settings of `flow::perform`.
-struct task_options {
-  /// The step fails after this many failures of its task. At least 1.
-  std::uint32_t attempts_max = 10;
-  /// The wait after the first failure. It doubles with each further one, up to 5 minutes.
-  flow_duration pause = std::chrono::seconds{1};
-  /// For all attempts together, including the wait for a worker. By default there is none.
-  std::optional<flow_duration> timeout = {};
-};
-
-/// Settings of `flow::call` and `flow::call_all`.
-struct call_options {
-  std::optional<flow_duration> timeout = {};
-  /// Cancels the called run once the step stops waiting for it: when the calling run is cancelled or terminated, or at the
-  /// timeout. A run that this call has not started is left alone. It needs feature level 9.
-  bool cancel_abandoned = false;
-};
-
-class flow;
 
 namespace detail {
 
@@ -111,7 +56,7 @@ using received_t =
 }  // namespace detail
 
 /// The second argument of a workflow's `run`. A run may have 1,000 steps, where each question and task counts, and 1 MiB of
-/// input, results and received signals. After a cancellation, the open or next `receive`, `sleep`, `perform` or `call` throws
+/// input, results and received signals. After a cancellation, the open or next `receive`, `sleep`, `perform`, `call` or wait throws
 /// `quorate::cancelled`, once. A question is never interrupted, so the run always knows what it has to undo. The run then
 /// has room for 2,000 steps in all, and for another 1 MiB. A step that would exceed the usual limits throws `cancelled` too.
 class flow {
@@ -139,13 +84,13 @@ public:
   /// once, always under the same event_info::id. Its result, of up to 64 KiB, is recorded once.
   template <class Result = void, class Task>
   step_result<Result> perform(const Task& task, const task_options& options = {}) {
-    return std::move(perform_each<Result>(&task, 1, options).front());
+    return result_of<Result>(steps_.take(task_step<Result>(&task, 1, options)).front());
   }
   /// The same for several tasks at once.
   template <class Result = void, class Task>
   std::vector<step_result<Result>> perform_all(const std::vector<Task>& tasks,
                                                const task_options& options = {}) {
-    return perform_each<Result>(tasks.data(), tasks.size(), options);
+    return results_of<Result>(steps_.take(task_step<Result>(tasks.data(), tasks.size(), options)));
   }
 
   /// Starts a run of the workflow of this name, unless its key has one, and waits for its end. Without a result, the step
@@ -195,6 +140,106 @@ public:
         {.kind = step_kind::sleep, .timeout_ms = due.time_since_epoch().count(), .is_absolute = true});
   }
 
+  // These start a step like the functions above, but do not wait for it. Up to 256 may be open, and those that are open when `run`
+  // ends or restarts are abandoned. They and the waits need feature level 9.
+
+  template <class Class, class Question>
+  started_step<response_t<Class, Question>> start_ask(std::string_view actor, const Question& question,
+                                                      std::optional<flow_duration> timeout = {}) {
+    detail::check_can_be_asked<Class, Question>();
+    using response = response_t<Class, Question>;
+    return start<response>(question_step<response, Question>(
+        step_kind::ask, actor, 1, question_encoder<Class>(actor, &question), {timeout}));
+  }
+  template <class Result = void, class Task>
+  started_step<Result> start_perform(const Task& task, const task_options& options = {}) {
+    return start<Result>(task_step<Result>(&task, 1, options));
+  }
+  template <class Flow>
+  started_step<detail::result_t<Flow>> start_call(std::string_view name, const detail::input_t<Flow>& input,
+                                                  const call_options& options = {}) {
+    using result = detail::result_t<Flow>;
+    return start<result>(question_step<result, detail::input_t<Flow>>(
+        step_kind::call, name, 1, question_encoder<Flow>(name, &input), options));
+  }
+  started_step<void> start_sleep(flow_duration time) {
+    return start<void>({.kind = step_kind::sleep, .timeout_ms = time.count()});
+  }
+  started_step<void> start_sleep_until(std::chrono::sys_time<flow_duration> due) {
+    return start<void>(
+        {.kind = step_kind::sleep, .timeout_ms = due.time_since_epoch().count(), .is_absolute = true});
+  }
+
+  /// Returns the step's result. It is no step if an earlier wait has shown that it has ended.
+  template <class Value>
+  step_result<Value> wait(const started_step<Value>& step) {
+    steps_.take({.kind = step_kind::wait_all, .subjects = {&step.position_, 1}});
+    return result_of<Value>(steps_.started_outcome(step.position_));
+  }
+  /// These two wait in one step until all have ended.
+  template <class... Values>
+  std::tuple<step_result<Values>...> wait_all(const started_step<Values>&... all) {
+    steps_.take({.kind = step_kind::wait_all, .subjects = std::vector<std::int32_t>{all.position_...}});
+    return {wait(all)...};
+  }
+  template <class Value>
+  std::vector<step_result<Value>> wait_all(const std::vector<started_step<Value>>& all) {
+    std::vector<std::int32_t> positions;
+    positions.reserve(all.size());
+    for (const auto& step : all)
+      positions.push_back(step.position_);
+    steps_.take({.kind = step_kind::wait_all, .subjects = positions});
+    std::vector<step_result<Value>> results;
+    results.reserve(all.size());
+    for (const auto& step : all)
+      results.push_back(wait(step));
+    return results;
+  }
+  /// Returns the index of the candidate that has ended or arrived first. Then `wait` or `receive` returns it at once. The others
+  /// go on. A step that has ended wins again if it is listed again.
+  [[nodiscard]] std::size_t wait_first(const std::vector<awaitable>& candidates) {
+    step_request wanted{.kind = step_kind::wait_first};
+    std::vector<std::int32_t> positions;
+    for (const auto& one : candidates) {
+      positions.push_back(one.position_);
+      if (one.position_ == signal_subject)
+        wanted.types.push_back(one.signal_);
+    }
+    wanted.subjects = positions;
+    return steps_.take(wanted).front().number.value_or(0);
+  }
+  template <class Value>
+  [[nodiscard]] std::size_t wait_first(const std::vector<started_step<Value>>& candidates) {
+    return wait_first(std::vector<awaitable>(candidates.begin(), candidates.end()));
+  }
+  /// For `wait_first`: a signal of this type waits for its `receive`.
+  template <class Signal>
+  [[nodiscard]] static awaitable signal() {
+    return awaitable{signal_subject, message_name<detail::sent_signal_t<Signal>>()};
+  }
+  /// Asks a started step to end; `wait` then tells what became of it. A timer ends at once. A task ends with its current attempt,
+  /// whose worker is told. A called run is cancelled if this call has started it. A question, or a step that has ended, is not affected.
+  template <class Value>
+  void cancel(const started_step<Value>& step) {
+    steps_.take({.kind = step_kind::cancel, .subjects = {&step.position_, 1}});
+  }
+
+  /// Gives the sender of `request` its response, of up to 63 KiB. Only the first response or rejection counts.
+  template <class Signal, class Response>
+  void respond(const awaited_signal<Signal, Response>& request,
+               const std::type_identity_t<Response>& response) {
+    respond_with(request, false, [&] { return encode_value(response); });
+  }
+  template <class Signal>
+  void respond(const awaited_signal<Signal>& request) {
+    respond_with(request, false, [] { return std::string{}; });
+  }
+  /// The sender gets the reason, of up to 1,024 bytes, as it gets a handler's `rejection`.
+  template <class Signal, class Response>
+  void reject(const awaited_signal<Signal, Response>& request, std::string_view reason) {
+    respond_with(request, true, [&] { return std::string{reason}; });
+  }
+
   /// As state::send, exactly once. If its handler fails, the message becomes a dead letter.
   template <class Class, class Message>
   void send(std::string_view actor, const Message& message) {
@@ -228,6 +273,13 @@ public:
 
   /// Sets a text of up to 1,024 bytes that clients see with the run, such as "unpaid".
   void set_status(std::string_view text) { steps_.set_status(text); }
+  /// Sets a value of up to 16 KiB that `show_run` returns. Below feature level 9, it does nothing.
+  template <class Value>
+  void set_status_value(const Value& value) {
+    static_assert(std::is_arithmetic_v<Value> || caf::has_type_id_v<Value>,
+                  "quorate: add the status type to QUORATE_MESSAGES");
+    steps_.set_status_value(detail::result_name<Value>(), encode_value(value));
+  }
   /// How long the run and its result are kept after its end: by default 7 days, and at most 10 years. Until then its key
   /// cannot start another run.
   void set_retention(flow_duration time) { steps_.set_retention(time.count()); }
@@ -269,31 +321,68 @@ private:
   }
 
   template <class Value>
+  step_result<Value> result_of(const step_outcome& outcome) {
+    if (!outcome.succeeded)
+      return {std::nullopt, outcome};
+    if constexpr (std::is_void_v<Value>)
+      return step_result<Value>{std::monostate{}};
+    else
+      return step_result<Value>{decoded<Value>(outcome.body)};
+  }
+
+  template <class Value>
   std::vector<step_result<Value>> results_of(const std::vector<step_outcome>& outcomes) {
     std::vector<step_result<Value>> results;
-    for (const auto& outcome : outcomes) {
-      if (!outcome.succeeded)
-        results.emplace_back(outcome.timed_out, std::string{outcome.timed_out ? "timed out" : outcome.body});
-      else if constexpr (std::is_void_v<Value>)
-        results.emplace_back(std::monostate{});
-      else
-        results.emplace_back(decoded<Value>(outcome.body));
-    }
+    results.reserve(outcomes.size());
+    for (const auto& outcome : outcomes)
+      results.push_back(result_of<Value>(outcome));
     return results;
+  }
+
+  template <class Value>
+  started_step<Value> start(step_request wanted) {
+    wanted.is_started = true;
+    return started_step<Value>{
+        static_cast<std::int32_t>(steps_.take(wanted).front().number.value_or(INT32_MAX))};
+  }
+
+  template <class Signal, class Response, class Encode>
+  void respond_with(const awaited_signal<Signal, Response>& request, bool rejects, const Encode& encode) {
+    steps_.take({.kind = step_kind::respond,
+                 .types = {message_name<Signal>()},
+                 .encode =
+                     [&](std::size_t) {
+                       return outgoing_message{{}, encode()};
+                     },
+                 .result_type = detail::result_name<Response>(),
+                 .signal = request.arrival_,
+                 .rejects = rejects});
+  }
+
+  template <class Class, class Message>
+  static auto question_encoder(const std::string_view& actor, const Message* messages) {
+    return [&actor, messages](std::size_t item) { return detail::message_for<Class>(actor, messages[item]); };
+  }
+
+  template <class Value, class Message>
+  static step_request question_step(step_kind kind, std::string_view actor, std::size_t count,
+                                    std::function<outgoing_message(std::size_t)> encode,
+                                    const call_options& options) {
+    return {.kind = kind,
+            .target = actor,
+            .types = {message_name<Message>()},
+            .count = count,
+            .encode = std::move(encode),
+            .result_type = detail::result_name<Value>(),
+            .timeout_ms = in_ms(options.timeout),
+            .cancels_abandoned = options.cancel_abandoned};
   }
 
   template <class Class, class Value, class Message>
   std::vector<step_result<Value>> exchange(step_kind kind, std::string_view actor, const Message* messages,
                                            std::size_t count, const call_options& options) {
-    const auto encode = [&](std::size_t item) { return detail::message_for<Class>(actor, messages[item]); };
-    return results_of<Value>(steps_.take({.kind = kind,
-                                          .target = actor,
-                                          .types = {message_name<Message>()},
-                                          .count = count,
-                                          .encode = std::ref(encode),
-                                          .result_type = detail::result_name<Value>(),
-                                          .timeout_ms = in_ms(options.timeout),
-                                          .cancels_abandoned = options.cancel_abandoned}));
+    return results_of<Value>(steps_.take(question_step<Value, Message>(
+        kind, actor, count, question_encoder<Class>(actor, messages), options)));
   }
 
   template <class Class, class Question>
@@ -304,36 +393,44 @@ private:
   }
 
   template <class Result, class Task>
-  std::vector<step_result<Result>> perform_each(const Task* tasks, std::size_t count,
-                                                const task_options& options) {
+  static step_request task_step(const Task* tasks, std::size_t count, const task_options& options) {
     static_assert(std::is_void_v<Result> || std::is_arithmetic_v<Result> || caf::has_type_id_v<Result>,
                   "quorate: add the task's result type to QUORATE_MESSAGES");
-    return results_of<Result>(steps_.take({step_kind::perform,
-                                           {},
-                                           {message_name<Task>()},
-                                           count,
-                                           event_encoder(tasks),
-                                           detail::result_name<Result>(),
-                                           in_ms(options.timeout),
-                                           false,
-                                           options.attempts_max,
-                                           options.pause.count()}));
+    return {.kind = step_kind::perform,
+            .types = {message_name<Task>()},
+            .count = count,
+            .encode = event_encoder(tasks),
+            .result_type = detail::result_name<Result>(),
+            .timeout_ms = in_ms(options.timeout),
+            .attempts_max = options.attempts_max,
+            .pause_ms = options.pause.count(),
+            .heartbeat_ms = in_ms(options.heartbeat_timeout)};
   }
 
   template <class... Signals>
   std::optional<detail::received_t<Signals...>> await_signal(std::optional<double> timeout_ms) {
-    const auto outcome =
-        steps_
-            .take(
-                {.kind = step_kind::receive, .types = {message_name<Signals>()...}, .timeout_ms = timeout_ms})
-            .front();
+    const auto outcome = steps_
+                             .take({.kind = step_kind::receive,
+                                    .types = {message_name<detail::sent_signal_t<Signals>>()...},
+                                    .timeout_ms = timeout_ms})
+                             .front();
     std::optional<detail::received_t<Signals...>> received;
-    const auto take_if_named = [&]<class Signal>(std::type_identity<Signal>) {
-      if (outcome.succeeded && outcome.type == message_name<Signal>())
-        received.emplace(decoded<Signal>(outcome.body));
+    const auto take_if_named = [&]<class Listed>(std::type_identity<Listed>) {
+      using sent = detail::sent_signal_t<Listed>;
+      if (!outcome.succeeded || outcome.type != message_name<sent>())
+        return;
+      if constexpr (detail::signal_traits<Listed>::is_awaited)
+        received.emplace(with_arrival<Listed>(decoded<sent>(outcome.body), outcome.number));
+      else
+        received.emplace(decoded<sent>(outcome.body));
     };
     (take_if_named(std::type_identity<Signals>{}), ...);
     return received;
+  }
+
+  template <class Awaited>
+  static Awaited with_arrival(detail::sent_signal_t<Awaited> signal, std::optional<std::uint64_t> arrival) {
+    return {std::move(signal), arrival};
   }
 
   flow_steps& steps_;

@@ -2,7 +2,7 @@
 #include "quorate/messages.hpp"
 
 #include "quorate/builtin.hpp"
-#include "quorate/workflow_messages.hpp"
+#include "quorate/schedule.hpp"
 #include "runtime/client/network_session.hpp"
 
 #include <caf/init_global_meta_objects.hpp>
@@ -20,6 +20,7 @@ bool register_builtin_types() noexcept {
     caf::init_global_meta_objects<caf::id_block::quorate_errors>();
     caf::init_global_meta_objects<caf::id_block::quorate_builtin>();
     caf::init_global_meta_objects<caf::id_block::quorate_workflows>();
+    caf::init_global_meta_objects<caf::id_block::quorate_schedules>();
     return true;
   }();
   return done;

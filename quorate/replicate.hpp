@@ -248,7 +248,9 @@ private:
       return std::nullopt;
     state rows{call};
     std::conditional_t<handles_query<Class, Message>, const state&, state&> access = rows;
-    if constexpr (std::is_void_v<response_t<Class, Message>>) {
+    if constexpr (detail::responds_later<Class, Message>) {
+      return instance.on(*message, access).receipt;
+    } else if constexpr (std::is_void_v<response_t<Class, Message>>) {
       instance.on(*message, access);
       return std::string{};
     } else {

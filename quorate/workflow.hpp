@@ -5,7 +5,7 @@
 //     std::string run(const Place& place, quorate::flow& flow) const;  // see quorate/flow.hpp
 //     static std::string key(const Place& place);                      // names the run; also for each signal
 //     static std::string key(const Pay& pay);
-//     using signals = quorate::messages<Pay>;                          // optional: what `receive` takes
+//     using signals = quorate::messages<Pay>;                          // optional: what `receive` takes; see also awaited_signal
 //     static constexpr std::uint32_t version = 1;                      // optional, see flow::version
 //     static constexpr std::string_view keyspace = "orders";           // optional, as for an actor
 //     using internal = quorate::messages<>;                            // optional: clients cannot send these
@@ -27,6 +27,22 @@ namespace detail {
 template <class Message, class Flow>
 concept signal_of = is_among<Message>(member_messages<signals_member, Flow>{});
 
+/// Has the `type` of the response if the list has an awaited_signal for Signal.
+template <class Signal, class List>
+struct listed_response {};
+template <class Signal, class First, class... Rest>
+struct listed_response<Signal, messages<First, Rest...>> : listed_response<Signal, messages<Rest...>> {};
+template <class Signal, class Response, class... Rest>
+struct listed_response<Signal, messages<awaited_signal<Signal, Response>, Rest...>>
+    : std::type_identity<Response> {};
+
+template <class Listed>
+void add_response_type([[maybe_unused]] workflow_definition& definition) {
+  if constexpr (signal_traits<Listed>::is_awaited)
+    definition.response_types.emplace(message_name<sent_signal_t<Listed>>(),
+                                      result_name<typename signal_traits<Listed>::response>());
+}
+
 }  // namespace detail
 
 /// The class of a workflow's actor. Name it to start or signal a run from an actor, or to follow its events:
@@ -45,6 +61,13 @@ struct workflow : Flow {
   void on(const Signal& /*signal*/, state& rows) const {
     signal_run(*definition_, rows.call_, message_name<Signal>());
   }
+  /// The same for an awaited_signal. A handle or an asking actor gets the run's response.
+  template <class Signal, class Response = typename detail::listed_response<
+                              Signal, detail::member_messages<detail::signals_member, Flow>>::type>
+  detail::later_response<Response> on(const Signal& /*signal*/,
+                                      state& rows) const {  // NOLINT(modernize-use-nodiscard)
+    return {signal_run(*definition_, rows.call_, message_name<Signal>())};
+  }
 
 private:
   std::shared_ptr<const workflow_definition> definition_;
@@ -53,16 +76,18 @@ private:
 namespace detail {
 
 template <class Flow, class... Signals>
-replicated_actor define_workflow(std::string name, Flow instance, messages<Signals...>) {
+replicated_actor define_workflow(std::string name, Flow instance, messages<Signals...>,
+                                 bool needs_admin = false) {
   using input = input_t<Flow>;
   using result = result_t<Flow>;
   static_assert(
-      requires(const input& first, const Signals&... signals) {
+      requires(const input& first, const sent_signal_t<Signals>&... signals) {
         Flow::key(first);
         (static_cast<void>(Flow::key(signals)), ...);
       },
       "quorate: a workflow needs a static `key` for its input and for each signal");
-  static_assert(!signal_of<input, Flow>, "quorate: a workflow's input cannot be one of its signals");
+  static_assert(!is_among<input>(messages<sent_signal_t<Signals>...>{}),
+                "quorate: a workflow's input cannot be one of its signals");
   const auto run = [instance](std::string_view bytes, flow_steps& steps) {
     const auto given = decode_or_throw<input>(bytes, "the stored input", steps.allows_missing_fields());
     flow own{steps};
@@ -73,10 +98,14 @@ replicated_actor define_workflow(std::string name, Flow instance, messages<Signa
       return encode_value(instance.run(given, own));
     }
   };
-  const auto definition = std::make_shared<const workflow_definition>(
-      workflow_definition{message_name<input>(), result_name<result>(), {message_name<Signals>()...}, run});
+  const auto definition = std::make_shared<workflow_definition>(workflow_definition{
+      message_name<input>(), result_name<result>(), {message_name<sent_signal_t<Signals>>()...}, run});
+  (add_response_type<Signals>(*definition), ...);
+  definition->needs_admin = needs_admin;
   replicated_actor actor =  // NOLINT(cppcoreguidelines-slicing): the derived class has no data
-      replicate<workflow<Flow>, input, Signals...>(std::move(name), {std::move(instance), definition});
+      replicate<workflow<Flow>, input, sent_signal_t<Signals>...>(std::move(name),
+                                                                  {std::move(instance), definition});
+  definition->key_of_input = actor.find(definition->input_type)->key_of;
   static_cast<void>(is_event_type<&run_ended_name>);
   add_workflow_handlers(actor, definition);
   return actor;

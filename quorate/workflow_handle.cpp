@@ -3,8 +3,9 @@
 #include "quorate/workflow_handle.hpp"
 
 #include "quorate/cluster_access.hpp"
-#include "runtime/framework/handles/event_reader.hpp"
-#include "runtime/framework/workflows/run_replay.hpp"
+#include "quorate/run_waiter.hpp"
+#include "runtime/framework/effects/workflow_requests.hpp"
+#include "runtime/framework/workflows/step_kinds.hpp"
 #include "runtime/state/store_keys.hpp"
 
 #include <array>
@@ -41,6 +42,11 @@ run_info run_info_of(const workflow_wire::Report& report) {
     info.waiting = step_info_of(report.open());
   for (const auto& step : report.journal().steps())
     info.steps.push_back(step_info_of(step));
+  for (const auto& progress : report.progress())
+    if (progress.step() < info.steps.size())
+      info.steps[progress.step()].progress.push_back(progress.text());
+  info.status_type = run.status_type();
+  info.encoded_status = run.status_value();
   info.waiting_signals = run.signals();
   info.cancel_requested = run.cancel_requested();
   info.problem = report.problem();
@@ -48,117 +54,105 @@ run_info run_info_of(const workflow_wire::Report& report) {
   return info;
 }
 
-std::optional<workflow_wire::Report> parse_report(std::string_view bytes) {
-  workflow_wire::Report report;
-  return report.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))
-             ? std::optional{std::move(report)}
+template <class Message>
+std::optional<Message> parse(std::string_view bytes) {
+  Message message;
+  return message.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))
+             ? std::optional{std::move(message)}
              : std::nullopt;
 }
 
-/// Responds to the request that a handle delegates to it, from a Report or from the run's last event.
-class run_reporter : public caf::event_based_actor {
-public:
-  struct setup {
-    std::optional<workflow_wire::Report> report;
-    detail::result_decoder decode = nullptr;  ///< null: the response is a run_info
-    std::chrono::milliseconds timeout = {};
-    event_reader_setup reader = {};
-  };
-
-  run_reporter(caf::actor_config& config, setup given)
-      : caf::event_based_actor(config), setup_(std::move(given)) {}
-
-  caf::behavior make_behavior() override {
-    return {[this](caf::tick_atom) {
-      promise_ = make_response_promise();
-      respond();
-    }};
+caf::expected<caf::message> decoded(detail::result_decoder decode, const std::string& bytes) {
+  // The user's `inspect` may throw.
+  try {
+    if (auto response = decode(bytes))
+      return std::move(*response);
+  } catch (const std::exception&) {
+    return detail::to_error(unreadable_result());
   }
-
-private:
-  void respond() {
-    if (!setup_.report)
-      return finish(detail::to_error(unreadable_result()));
-    const auto& report = *setup_.report;
-    if (!report.has_run())
-      return fail(request_error::rejected, "the key has no run, or its retention has ended", "not_found");
-    if (setup_.decode == nullptr)
-      return finish(run_info_of(report));
-    if (has_ended(report.run()))
-      return deliver(report.run().status(), report.run().result(), report.run().reason());
-    setup_.reader.receiver = this;
-    reader_ = spawn_event_reader(system(), std::move(setup_.reader));
-    become([this](const std::string& event) { deliver(event); },
-           [this](const subscription_ended& end) {
-             fail(request_error::unknown_outcome, "the wait failed: " + error_message(end.reason),
-                  error_cause(end.reason));
-           },
-           caf::after(setup_.timeout) >>
-               [this] {
-                 fail(request_error::unknown_outcome, "the run has not ended in time", "wait_timeout");
-               });
-  }
-
-  void deliver(const std::string& event) {
-    if (workflow_wire::Ended ended; ended.ParseFromString(event))
-      return deliver(ended.status(), ended.result(), ended.reason());
-    finish(detail::to_error(unreadable_result()));
-  }
-
-  void deliver(workflow_wire::Status how, const std::string& result, const std::string& reason) {
-    const auto name = to_string(static_cast<run_status>(how));
-    if (how != workflow_wire::COMPLETED)
-      return fail(request_error::rejected, reason.empty() ? "the run was " + name : reason, "run_" + name);
-    std::optional<caf::message> response;
-    try {
-      response = setup_.decode(result);
-    } catch (const std::exception&) {
-      // The user's `inspect` may throw.
-      response.reset();
-    }
-    if (response)
-      return finish(std::move(*response));
-    finish(detail::to_error(unreadable_result()));
-  }
-
-  void fail(request_error code, std::string why, std::string cause) {
-    finish(caf::make_error(code, std::move(why), std::move(cause)));
-  }
-
-  template <class Response>
-  void finish(Response response) {
-    promise_.deliver(std::move(response));
-    reader_ = nullptr;
-    quit();
-  }
-
-  setup setup_;
-  caf::response_promise promise_;
-  caf::actor reader_;
-};
-
-caf::actor spawn_run_reporter(const completed_request& done, const std::string& /*keyspace*/) {
-  return done.system.spawn<run_reporter>(run_reporter::setup{parse_report(done.result)});
+  return detail::to_error(unreadable_result());
 }
 
-caf::actor spawn_run_waiter(const completed_request& done, const std::string& keyspace,
-                            const std::string& name, detail::result_decoder decode) {
-  run_reporter::setup setup{parse_report(done.result), decode, done.request.get_as<await_run>(0).timeout};
-  auto& reader = setup.reader;
-  reader.connection = done.connection;
-  reader.actor = name;
-  reader.types = {std::string{workflow_messages::ended}};
-  if (setup.report) {
-    reader.groups.push_back({actor_shard(keyspace, setup.report->shard()), setup.report->event_last()});
-    reader.entity.emplace().set_key(setup.report->key());
-  }
-  reader.make_request = [](const effect_wire::Event& event, std::uint32_t, std::uint64_t) {
-    return caf::make_message(event.body());
+caf::expected<workflow_wire::Report> report_of_run(std::string_view bytes) {
+  auto report = parse<workflow_wire::Report>(bytes);
+  if (!report)
+    return detail::to_error(unreadable_result());
+  if (!report->has_run())
+    return caf::make_error(request_error::rejected,
+                           std::string{"the key has no run, or its retention has ended"},
+                           std::string{"not_found"});
+  return std::move(*report);
+}
+
+caf::actor spawn_run_reporter(const completed_request& done, const std::string& /*keyspace*/) {
+  const auto report = report_of_run(done.result);
+  if (!report)
+    return spawn_responder(done.system, report.error());
+  return spawn_responder(done.system, caf::make_message(run_info_of(*report)));
+}
+
+/// `end` is a Run or an Ended.
+template <class End>
+caf::expected<caf::message> result_of_run(const End& end, detail::result_decoder decode) {
+  if (end.status() == workflow_wire::COMPLETED)
+    return decoded(decode, end.result());
+  const auto name = to_string(static_cast<run_status>(end.status()));
+  return caf::make_error(request_error::rejected, end.reason().empty() ? "the run was " + name : end.reason(),
+                         "run_" + name);
+}
+
+caf::actor spawn_result_waiter(const completed_request& done, const std::string& keyspace,
+                               const std::string& name, detail::result_decoder decode) {
+  const auto report = report_of_run(done.result);
+  if (!report)
+    return spawn_responder(done.system, report.error());
+  if (has_ended(report->run()))
+    return spawn_responder(done.system, result_of_run(report->run(), decode));
+  const auto convert = [decode](const std::string& event) -> std::optional<caf::expected<caf::message>> {
+    const auto ended = parse<workflow_wire::Ended>(event);
+    return ended ? result_of_run(*ended, decode) : detail::to_error(unreadable_result());
   };
-  reader.make_end = [](caf::actor_id id, const failure& why) {
-    return caf::make_message(subscription_ended{id, detail::to_error(why)});
+  return spawn_run_waiter(done, {name, report->key(), actor_shard(keyspace, report->shard()),
+                                 report->event_last(), workflow_messages::ended, convert,
+                                 done.request.get_as<await_run>(0).timeout, "the run has not ended in time"});
+}
+
+request_options options_in(const caf::message& request) {
+  return request.size() > 1 && request.match_element<request_options>(1) ? request.get_as<request_options>(1)
+                                                                         : request_options{};
+}
+
+caf::expected<caf::message> response_to_signal(const effect_wire::Outcome& outcome,
+                                               detail::result_decoder decode) {
+  if (outcome.kind() == effect_wire::Outcome::OK)
+    return decoded(decode, outcome.body());
+  return detail::to_error({errc::precondition_failed, outcome.body()});
+}
+
+caf::actor spawn_response_waiter(const completed_request& done, const std::string& keyspace,
+                                 const std::string& name, detail::result_decoder decode) {
+  const auto receipt = parse<workflow_wire::Response>(done.result);
+  if (!receipt)
+    return spawn_responder(done.system, detail::to_error(unreadable_result()));
+  if (receipt->has_outcome())
+    return spawn_responder(done.system, response_to_signal(receipt->outcome(), decode));
+  const auto convert = [decode, arrival = receipt->signal()](
+                           const std::string& event) -> std::optional<caf::expected<caf::message>> {
+    const auto response = parse<workflow_wire::Response>(event);
+    if (!response || response->signal() != arrival)
+      return std::nullopt;
+    return response_to_signal(response->outcome(), decode);
   };
-  return done.system.spawn<run_reporter>(std::move(setup));
+  return spawn_run_waiter(done, {name, receipt->key(), actor_shard(keyspace, receipt->shard()),
+                                 receipt->event_last(), workflow_messages::response, convert,
+                                 options_in(done.request).response_timeout,
+                                 "the run has the signal, but has not responded in time; repeat it with its "
+                                 "idempotency key to wait longer"});
+}
+
+void check_wait(std::chrono::milliseconds timeout, const std::string& what) {
+  if (timeout.count() <= 0 || timeout > std::chrono::days{365})
+    throw std::invalid_argument{what + " must be between 1 ms and 365 days"};
 }
 
 /// `fill` returns the body for a Message.
@@ -204,14 +198,27 @@ std::vector<handle_operation> detail::with_run_operations(std::vector<handle_ope
     return show;
   }));
   operations.push_back(run_operation<await_run>(name, names::show, [](const await_run& message) {
-    if (message.timeout.count() <= 0 || message.timeout > std::chrono::days{365})
-      throw std::invalid_argument{"the timeout of await_run must be between 1 ms and 365 days"};
+    check_wait(message.timeout, "the timeout of await_run");
     return workflow_wire::Show{};
   }));
   operations.back().delegate = [name, decode](const completed_request& done, const std::string& keyspace) {
-    return spawn_run_waiter(done, keyspace, name, decode);
+    return spawn_result_waiter(done, keyspace, name, decode);
   };
+  add_task_operations(operations, name);
   return operations;
+}
+
+handle_operation detail::with_later_response(handle_operation signal, const std::string& name,
+                                             result_decoder decode) {
+  signal.delegate = [name, decode](const completed_request& done, const std::string& keyspace) {
+    return spawn_response_waiter(done, keyspace, name, decode);
+  };
+  signal.encode = [encode = signal.encode](const caf::message& request) {
+    const auto options = options_in(request);
+    check_wait(options.response_timeout, "request_options::response_timeout");
+    return awaiting_response(encode(request), options.idempotency_key);
+  };
+  return signal;
 }
 
 caf::expected<run_page> cluster_access::list_runs(const std::string& name, const std::string& keyspace,

@@ -22,7 +22,7 @@ std::optional<caf::message> decode_result([[maybe_unused]] std::string_view byte
     return caf::message{};
   } else {
     static_assert(caf::has_type_id_v<caf::detail::squash_if_int_t<Result>>,
-                  "quorate: add the workflow's result type to QUORATE_MESSAGES");
+                  "quorate: add the workflow's result and response types to QUORATE_MESSAGES");
     auto value = decode_compatible<Result>(bytes);
     return value ? std::optional{caf::make_message(std::move(*value))} : std::nullopt;
   }
@@ -32,15 +32,22 @@ std::optional<caf::message> decode_result([[maybe_unused]] std::string_view byte
 [[nodiscard]] std::vector<handle_operation>
 with_run_operations(std::vector<handle_operation> operations, const std::string& name, result_decoder decode);
 
+/// Adds those for `task_heartbeat`, `complete_task` and `fail_task`.
+void add_task_operations(std::vector<handle_operation>& operations, const std::string& name);
+/// Makes the operation of a signal wait for the run's response.
+[[nodiscard]] handle_operation with_later_response(handle_operation signal, const std::string& name,
+                                                   result_decoder decode);
+
 template <class Handle, class Result>
 struct workflow_handle_type;
 
 template <class... Signatures, class Result>
 struct workflow_handle_type<caf::typed_actor<Signatures...>, Result> {
-  using type =
-      caf::typed_actor<Signatures..., caf::result<Result>(await_run), caf::result<run_info>(show_run),
-                       caf::result<run_info>(cancel_run), caf::result<run_info>(retry_run),
-                       caf::result<run_info>(terminate_run), caf::result<run_info>(erase_run)>;
+  using type = caf::typed_actor<Signatures..., caf::result<Result>(await_run),
+                                caf::result<run_info>(show_run), caf::result<run_info>(cancel_run),
+                                caf::result<run_info>(retry_run), caf::result<run_info>(terminate_run),
+                                caf::result<run_info>(erase_run), caf::result<task_status>(task_heartbeat),
+                                caf::result<void>(complete_task), caf::result<void>(fail_task)>;
 };
 
 /// How a worker of one type of task is called.

@@ -9,7 +9,9 @@
 // These messages cannot be sent to another process.
 #pragma once
 
+#include "quorate/builtin.hpp"
 #include "quorate/errors.hpp"
+#include "quorate/flow.hpp"
 
 #include <caf/allowed_unsafe_message_type.hpp>
 
@@ -41,6 +43,7 @@ struct step_info {
   std::optional<time> due = {};  ///< its timeout
   bool cancelled = false;
   std::string last_failure = {};
+  std::vector<std::string> progress = {};  ///< of its open tasks that have reported any
 };
 
 struct run_info {
@@ -57,7 +60,23 @@ struct run_info {
   bool cancel_requested = false;
   std::string problem = {};  ///< see run_filter::check
   bool continues = false;    ///< `problem` is only a changed message, which does not stop the run
+  std::string status_type = {};
+  std::string encoded_status = {};  ///< only from `show_run`
+
+  /// Returns the value of `flow::set_status_value`, or nothing if the run has none of this type.
+  template <class Value>
+  [[nodiscard]] std::optional<Value> status_value() const {
+    return status_type == detail::result_name<Value>() ? detail::decode_compatible<Value>(encoded_status)
+                                                       : std::nullopt;
+  }
 };
+
+/// Returns the value for request_options::start:
+///   cluster.call(carts, AddItem{"c1", "lamp"}, {.start = quorate::start_with(OpenCart{"c1"})});
+template <class Input>
+[[nodiscard]] run_start start_with(const Input& input) {
+  return {message_name<Input>(), encode_value(input)};
+}
 
 // These two need `read` for the key. If it has no run, they are rejected with the cause "not_found".
 
@@ -112,6 +131,40 @@ struct run_page {
 
 /// An error with which a worker fails a task's step at once, instead of having the task repeated.
 [[nodiscard]] caf::error reject_task(std::string reason);
+/// An error with which a worker, or a pool's handler, ends its part of a task without an outcome. Any process then sends
+/// `complete_task` or `fail_task`.
+[[nodiscard]] caf::error defer_task();
+
+// These three take an event_info::token, and need a worker's grants. One that is late or repeated changes nothing.
+
+/// Shows that the attempt is alive. It needs feature level 9.
+struct task_heartbeat {
+  std::string token;
+  std::optional<std::string> progress =
+      {};  ///< up to 4 KiB for the next attempt; by default the last one stays
+};
+struct task_status {
+  /// The run has cancelled the task, or no longer waits for this attempt. The worker should stop, and return any error.
+  bool cancelled = false;
+};
+
+struct complete_task {
+  complete_task() = default;
+  explicit complete_task(std::string of) : token(std::move(of)) {}
+  template <class Result>
+  complete_task(std::string of, const Result& value)
+      : token(std::move(of)), result_type(detail::result_name<Result>()), result(encode_value(value)) {}
+
+  std::string token;
+  std::string result_type;
+  std::string result;
+};
+
+struct fail_task {
+  std::string token;
+  std::string reason;
+  bool is_final = false;  ///< as `reject_task`; otherwise it counts as one failed attempt
+};
 
 }  // namespace quorate
 
@@ -123,6 +176,10 @@ CAF_ADD_TYPE_ID(quorate_workflows, (quorate::cancel_run))
 CAF_ADD_TYPE_ID(quorate_workflows, (quorate::retry_run))
 CAF_ADD_TYPE_ID(quorate_workflows, (quorate::terminate_run))
 CAF_ADD_TYPE_ID(quorate_workflows, (quorate::erase_run))
+CAF_ADD_TYPE_ID(quorate_workflows, (quorate::task_heartbeat))
+CAF_ADD_TYPE_ID(quorate_workflows, (quorate::task_status))
+CAF_ADD_TYPE_ID(quorate_workflows, (quorate::complete_task))
+CAF_ADD_TYPE_ID(quorate_workflows, (quorate::fail_task))
 CAF_END_TYPE_ID_BLOCK(quorate_workflows)
 
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::run_info)
@@ -132,3 +189,7 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::cancel_run)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::retry_run)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::terminate_run)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::erase_run)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::task_heartbeat)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::task_status)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::complete_task)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(quorate::fail_task)

@@ -238,7 +238,7 @@ bool access_rules::holds_message_grant(const access::User& user) const {
 }
 
 std::optional<std::string> access_rules::refuse(const principal_view& who, std::span<const access_need> needs,
-                                                std::string_view message) const {
+                                                sent_messages messages) const {
   if (!judged_)
     return std::nullopt;
   if (who.name.empty())
@@ -252,7 +252,7 @@ std::optional<std::string> access_rules::refuse(const principal_view& who, std::
            (who.name.starts_with(pool_prefix) && (verb == access_verb::read || verb == access_verb::write));
   };
   for (const auto& need : needs) {
-    const auto sent = std::exchange(message, {});
+    const auto sent = std::exchange(messages.message, std::exchange(messages.start, {}));
     if (user == nullptr ? is_built_in_right(need.what) : covers(*user, need, sent))
       continue;
     // The text is stored with a command's result, so it stays as it was for the users that older levels can have.

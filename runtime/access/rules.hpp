@@ -96,10 +96,12 @@ public:
   /// Whether he may do everything: then nobody needs to find out what it is.
   [[nodiscard]] bool is_admin(const principal_view& who) const;
   /// Why he may not do all of this, in one sentence; nothing: he may, or nobody is judged.
-  /// `message` is the type that the request sends to an actor, if any. A grant that names it can cover only the
-  /// first need, which is that of the message itself; the others are those of a wait, for example.
   [[nodiscard]] std::optional<std::string>
-  refuse(const principal_view& who, std::span<const access_need> needs, std::string_view message = {}) const;
+  refuse(const principal_view& who, std::span<const access_need> needs, sent_messages messages = {}) const;
+  [[nodiscard]] std::optional<std::string>
+  refuse(const principal_view& who, std::span<const access_need> needs, std::string_view message) const {
+    return refuse(who, needs, sent_messages{message});
+  }
   /// Like `refuse`, for the result of state_machine::needs_in_state. The sentence does not reveal the keys.
   [[nodiscard]] std::optional<std::string> refuse_in_state(const principal_view& who,
                                                            std::span<const access_need> needs) const;

@@ -22,5 +22,7 @@ inline constexpr std::string_view answer = "quorate.workflow.Answer";
 inline constexpr std::string_view wake = "quorate.workflow.Wake";
 /// The type of the event that a run publishes at its end.
 inline constexpr std::string_view ended = "quorate.workflow_wire.Ended";
+/// That of the event with a later response to a signal.
+inline constexpr std::string_view response = "quorate.workflow_wire.Response";
 
 }  // namespace quorate::workflow_messages

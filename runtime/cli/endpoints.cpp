@@ -25,14 +25,6 @@ constexpr milliseconds stream_silence_max{20'000};
 /// A stream that ends sooner counts as a failed attempt.
 constexpr milliseconds stream_established_after{1'000};
 
-std::string random_key() {
-  std::random_device random;
-  std::string bytes;
-  for (int i = 0; i < 16; ++i)
-    bytes += static_cast<char>(random());
-  return encoding::to_hex(bytes);
-}
-
 bool uses_tls(const http_client::address& node, const credentials& who) {
   return node.scheme == url_scheme::https ||
          (node.scheme == url_scheme::unspecified && (!who.ca.empty() || !who.certificate.empty()));
@@ -79,6 +71,14 @@ bool omit_refused_shard_count(const http_client::response& got, std::string& tar
 }
 
 }  // namespace
+
+std::string random_key() {
+  std::random_device random;
+  std::string bytes;
+  for (int i = 0; i < 16; ++i)
+    bytes += static_cast<char>(random());
+  return encoding::to_hex(bytes);
+}
 
 std::string percent_encoded(const std::string& text) {
   return http_client::percent_encoded(text);

@@ -31,6 +31,9 @@ struct request {
   repetition repeat = repetition::with_key;
 };
 
+/// Returns a new Idempotency-Key.
+[[nodiscard]] std::string random_key();
+
 struct reply {
   unsigned status = 0;
   std::string body;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The subcommands for workflows.
+// The subcommands that list, show and control the runs of workflows.
 #include "runtime/cli/cluster_survey.hpp"
 #include "runtime/cli/command.hpp"
 #include "runtime/cli/keyspace_info.hpp"
@@ -15,37 +15,6 @@
 namespace quorate::cli {
 
 namespace {
-
-nlohmann::json fetch_workflows(const common& settings) {
-  auto to = settings.cluster();
-  return parse_object(ask(to, {"GET", "/workflows"}).body);
-}
-
-/// Without --keyspace, it selects that of the workflow's class. The next request reports an unknown workflow.
-common workflow_settings(const invocation& args) {
-  auto settings = args.settings();
-  if (!settings.keyspace.empty())
-    return settings;
-  const auto page = fetch_workflows(settings);
-  for (const auto& workflow : list_of(page, "workflows"))
-    if (text_of(workflow, "name") == args.text("workflow"))
-      settings.keyspace = text_of(workflow, "keyspace");
-  return settings;
-}
-
-/// `what.target` follows /workflows/NAME.
-reply ask_workflow(const invocation& args, const common& settings, request what) {
-  auto to = settings.cluster();
-  what.target = settings.scoped("/workflows/" + args.segment("workflow") + what.target);
-  return ask(to, what);
-}
-
-/// An empty key is valid, but `parameters` would leave it out.
-std::string run_query(const std::string& key, std::vector<std::pair<std::string, std::string>> more = {}) {
-  more.emplace_back("key", key);
-  const auto query = parameters(more);
-  return key.empty() ? query + (query.empty() ? "?key=" : "&key=") : query;
-}
 
 std::string text_or_dash(const nlohmann::json& object, const std::string& name) {
   const auto text = text_of(object, name);
@@ -91,11 +60,20 @@ int run_workflow_list(const invocation& args) {
   return done;
 }
 
+std::string open_step_text(const nlohmann::json& step) {
+  std::string text = step.value("cancel_requested", false) ? "being cancelled" : "open";
+  for (const auto& progress : list_of(step, "progress"))
+    text += "; progress: " + text_of(progress, "text");
+  return step.contains("last_failure") ? text + "; last failure: " + text_of(step, "last_failure") : text;
+}
+
 std::string step_outcome_text(const nlohmann::json& step) {
   if (step.value("cancelled", false))
     return "cancelled";
   if (!step.contains("ended_ms"))
-    return step.contains("last_failure") ? "open; last failure: " + text_of(step, "last_failure") : "open";
+    return open_step_text(step);
+  if (step.contains("winner"))
+    return "candidate " + std::to_string(step.value("winner", 0) + 1);
   std::string text;
   for (const auto& outcome : list_of(step, "outcomes")) {
     text.append(text.empty() ? "" : ", ")
@@ -115,8 +93,8 @@ int run_workflow_show(const invocation& args) {
   }
   const auto run = parse_object(response.body);
   table fields{{"FIELD", "VALUE"}, {"key", text_of(run, "key")}};
-  for (const auto* name : {"status", "status_text", "reason", "version", "input", "result", "restarts",
-                           "waiting_signals", "waiting_callers", "cancel_requested"})
+  for (const auto* name : {"status", "status_text", "status_value", "reason", "version", "input", "result",
+                           "restarts", "waiting_signals", "waiting_callers", "cancel_requested"})
     if (run.contains(name))
       fields.push_back({name, text_of(run, name)});
   fields.push_back({"started", time_field_text(run, "started_ms")});
@@ -129,54 +107,6 @@ int run_workflow_show(const invocation& args) {
   print("\n");
   print_table(steps);
   return done;
-}
-
-reply post_to_workflow(const invocation& args, const std::string& target) {
-  const auto body = read_value(args.text("body"));
-  // A failed command earlier in a pipeline must not become a message with default fields.
-  if (args.text("body") == "-" && body.find_first_not_of(" \t\r\n") == std::string::npos)
-    throw std::invalid_argument{"standard input is empty: pass the message as JSON"};
-  return ask_workflow(args, workflow_settings(args), {"POST", target, body});
-}
-
-int run_workflow_start(const invocation& args) {
-  const auto response = post_to_workflow(args, "");
-  if (!parse_object(response.body).value("started", true))
-    print_note("the key has a run already, which keeps its input");
-  print_result(args.as_json(), response, "key");
-  return done;
-}
-
-int run_workflow_signal(const invocation& args) {
-  print_result(args.as_json(), post_to_workflow(args, "/signals/" + args.segment("signal")), "key");
-  return done;
-}
-
-int run_workflow_result(const invocation& args) {
-  constexpr std::uint64_t wait_ms_max = 50'000;
-  constexpr std::uint64_t margin_ms = 2'000;
-  auto settings = workflow_settings(args);
-  // The node must report that the run is pending before this client gives up on it.
-  for (auto left_ms = std::exchange(settings.timeout_ms, settings.timeout_ms + margin_ms); left_ms > 0;) {
-    const auto wait_ms = std::min(left_ms, wait_ms_max);
-    left_ms -= wait_ms;
-    const auto query = run_query(args.text("key"), {{"timeout_ms", std::to_string(wait_ms)}});
-    const auto response = ask_workflow(args, settings, {.target = "/result" + query, .long_answer = true});
-    if (response.status == 202)
-      continue;
-    const auto end = parse_object(response.body);
-    if (args.as_json())
-      print_json(response.body);
-    if (text_of(end, "status") != "completed")
-      throw std::runtime_error{"the run has ended as " + text_of(end, "status") +
-                               (end.contains("reason") ? ": " + text_of(end, "reason") : "")};
-    if (!args.as_json() && end.contains("result"))
-      print_json(end["result"].dump());
-    else if (!args.as_json() && end.contains("result_base64"))
-      print_note("the result has no JSON form; --json prints its bytes");
-    return done;
-  }
-  throw unanswered{"the run has not ended within --timeout; see `quorate workflow show`"};
 }
 
 nlohmann::json send_run_control(const invocation& args, const common& settings, const std::string& key) {
@@ -195,6 +125,8 @@ std::vector<nlohmann::json> control_runs(const invocation& args, const std::stri
   // An unset variable of a script must not select every run.
   if (args.has("--status") && args.text("--status").empty())
     throw std::invalid_argument{"--status needs at least one status"};
+  if (args.has("--prefix") && args.text("--prefix").empty())
+    throw std::invalid_argument{"--prefix is empty; leave it out to select the runs of all keys"};
   const auto settings = workflow_settings(args);
   std::vector<nlohmann::json> runs;
   if (args.has("key")) {
@@ -273,7 +205,6 @@ int run_workflow_check(const invocation& args) {
 void add_workflow_commands(command& root) {
   const auto name = text_value("workflow", "Name of the workflow");
   const auto key = text_value("key", "Key of the run");
-  const auto body = text_value("body", "The message as JSON, or - for standard input").required();
   const auto reason = text_value("--reason", "Text that is stored with the run");
   const auto status = text_value("--status", "Only runs with one of these comma-separated statuses")
                           .suggest("running stopped completed failed cancelled terminated");
@@ -286,16 +217,7 @@ void add_workflow_commands(command& root) {
                  run_workflow_list);
   group.add_data("show", "Print a run and its steps", "quorate workflow show checkout o1",
                  {name.required(), key.required()}, run_workflow_show);
-  group.add_data("start", "Start a run unless its key has one, and print the key",
-                 R"(quorate workflow start checkout '{"order":"o1"}')", {name.required(), body},
-                 run_workflow_start);
-  group.add_data("signal", "Send a signal to a run, and print its key",
-                 R"(quorate workflow signal checkout Pay '{"order":"o1"}')",
-                 {name.required(), text_value("signal", "Name of the signal's type").required(), body},
-                 run_workflow_signal);
-  group.add_data("result", "Wait for a run to end, and print its result as JSON",
-                 "quorate workflow result checkout o1 --timeout=10m", {name.required(), key.required()},
-                 run_workflow_result);
+  add_workflow_message_commands(group);
   group.add_data("cancel", "Ask a run to undo its work and end", "quorate workflow cancel checkout o1",
                  {name.required(), key, flag("--all", "Cancel every unfinished run"), status, prefix, reason},
                  run_workflow_end);

@@ -67,6 +67,34 @@ void check_unserved_tasks(const common& settings, const std::string& workflow,
 
 }  // namespace
 
+nlohmann::json fetch_workflows(const common& settings) {
+  auto to = settings.cluster();
+  return parse_object(ask(to, {"GET", "/workflows"}).body);
+}
+
+common workflow_settings(const invocation& args) {
+  auto settings = args.settings();
+  if (!settings.keyspace.empty())
+    return settings;
+  const auto page = fetch_workflows(settings);
+  for (const auto& workflow : list_of(page, "workflows"))
+    if (text_of(workflow, "name") == args.text("workflow"))
+      settings.keyspace = text_of(workflow, "keyspace");
+  return settings;
+}
+
+reply ask_workflow(const invocation& args, const common& settings, request what) {
+  auto to = settings.cluster();
+  what.target = settings.scoped("/workflows/" + args.segment("workflow") + what.target);
+  return ask(to, what);
+}
+
+std::string run_query(const std::string& key, std::vector<std::pair<std::string, std::string>> more) {
+  more.emplace_back("key", key);
+  const auto query = parameters(more);
+  return key.empty() ? query + (query.empty() ? "?key=" : "&key=") : query;
+}
+
 std::vector<nlohmann::json> fetch_runs(const common& settings, const std::string& workflow,
                                        std::vector<std::pair<std::string, std::string>> filter,
                                        std::uint64_t limit) {

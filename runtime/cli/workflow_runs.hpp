@@ -3,9 +3,21 @@
 // Internal header: it may change in any release.
 #pragma once
 
+#include "runtime/cli/command.hpp"
 #include "runtime/cli/diagnosis.hpp"
 
 namespace quorate::cli {
+
+[[nodiscard]] nlohmann::json fetch_workflows(const common& settings);
+/// Without --keyspace, it selects that of the workflow's class. The next request reports an unknown workflow.
+[[nodiscard]] common workflow_settings(const invocation& args);
+/// `what.target` follows /workflows/NAME.
+reply ask_workflow(const invocation& args, const common& settings, request what);
+/// An empty key is valid, but `parameters` would leave it out.
+[[nodiscard]] std::string run_query(const std::string& key,
+                                    std::vector<std::pair<std::string, std::string>> more = {});
+/// Adds start, signal, result and the reports of tasks to `quorate workflow`.
+void add_workflow_message_commands(command& group);
 
 /// Returns up to `limit` runs from the pages of GET /workflows/NAME/runs, in the keyspace of `settings`.
 [[nodiscard]] std::vector<nlohmann::json> fetch_runs(const common& settings, const std::string& workflow,

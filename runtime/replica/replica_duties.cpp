@@ -156,6 +156,9 @@ void replica::serve_effects(out& o) {
     return effects_->stop();
   update_clock(o);
   const auto patience = group().timeout(effects_driver::patience_min);
+  if (shard_ && !shard_->assigned().row->target().empty())
+    effects_->set_standing(node_id{shard_->assigned().row->target(0).id()},
+                           lag_.own().pace != member_pace::current);
   auto todo = effects_->step(*setup_.state, roster_.members, patience, o.now());
   if (todo.busy)
     keep_awake(shard_sleep::work::shared, o);

@@ -78,7 +78,7 @@ bool keyspace_admission::needs_checking(const principal_view& who) const {
 
 routing_policy::verdict keyspace_admission::authorize(const principal_view& who,
                                                       std::span<const access_need> needs, time_point now,
-                                                      std::string_view message) const {
+                                                      sent_messages message) const {
   if (auto refusal = check_owner(); refusal.code != errc::ok)
     return refusal;
   if (rules_too_old(now))
@@ -107,7 +107,7 @@ routing_policy::verdict keyspace_admission::admit_blindly(const principal_view& 
 
 routing_policy::verdict keyspace_admission::check(const principal_view& who, std::vector<access_need> needs,
                                                   std::vector<access_need> further, const target& to,
-                                                  time_point now, std::string_view message) const {
+                                                  time_point now, sent_messages message) const {
   const auto shards = to.shards != 0 ? to.shards : static_cast<std::uint32_t>(to.keyspace.shards.size());
   if (auto wrong = check_scope(to.scope, needs, to.shard, shards))
     return {wrong->code, std::move(wrong->message)};

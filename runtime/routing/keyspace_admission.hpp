@@ -53,7 +53,7 @@ public:
                                     time_point now);
   /// \pre the needs name their keyspace
   [[nodiscard]] verdict authorize(const principal_view& who, std::span<const access_need> needs,
-                                  time_point now, std::string_view message = {}) const;
+                                  time_point now, sent_messages message = {}) const;
   [[nodiscard]] stream_view view_of_stream(const principal_view& who, const keyspace_routes& keyspace,
                                            service_id service);
   [[nodiscard]] bool command_frees_space(std::string_view machine, const command_view& command);
@@ -77,7 +77,7 @@ private:
   /// `further` is authorized, but is not part of the scope.
   [[nodiscard]] verdict check(const principal_view& who, std::vector<access_need> needs,
                               std::vector<access_need> further, const target& to, time_point now,
-                              std::string_view message = {}) const;
+                              sent_messages message = {}) const;
 
   std::map<std::string, machine_factory, std::less<>> factories_;
   std::map<std::string, std::unique_ptr<const state_machine>, std::less<>> machines_;  ///< made at first use

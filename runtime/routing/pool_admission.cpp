@@ -32,7 +32,7 @@ routing_policy::verdict check_pool_call(const pool_request& call, const principa
   if (!view->rules->judged())
     return admission.check_owner();
   const auto need = need_of_pool_call(*envelope);
-  return admission.authorize(who, {&need, 1}, now, envelope->message_name);
+  return admission.authorize(who, {&need, 1}, now, {envelope->message_name});
 }
 
 }  // namespace

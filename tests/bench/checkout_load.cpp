@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Measures the CPU time of workflows for typed.py: of an order in samples/checkout, as orders_load does, or of one step.
+// Measures workflows for typed.py: the CPU time of an order in samples/checkout, as orders_load does, or of one step; or the
+// latency of lone requests.
 //
 // Usage: checkout_load PROTOCOL
-//        checkout_load [--smoke] PROTOCOL steps
+//        checkout_load [--smoke] PROTOCOL steps|latency
 #include "samples/checkout/checkout.hpp"
 #include "tests/bench/parts/order_load.hpp"
 
@@ -14,7 +15,16 @@ struct Heartbeat {
   std::string device;
   QUORATE_FIELDS(Heartbeat, device)
 };
-QUORATE_MESSAGE_BLOCK(1, Watch, Heartbeat)
+struct Errand {
+  std::string name;
+  QUORATE_FIELDS(Errand, name)
+};
+struct Inquiry {
+  std::string name;
+  bool takes_step = false;
+  QUORATE_FIELDS(Inquiry, name, takes_step)
+};
+QUORATE_MESSAGE_BLOCK(1, Watch, Heartbeat, Errand, Inquiry)
 
 namespace {
 
@@ -49,6 +59,35 @@ struct watchdog {
   void run(const Watch& watch, quorate::flow& flow) const {
     if (flow.receive<Heartbeat>(std::chrono::days{1}))
       flow.restart_with(watch);
+  }
+};
+
+/// Makes three deposits, one after the other.
+struct errand {
+  static constexpr std::string_view keyspace = "checkouts";
+  static std::string key(const Errand& input) { return input.name; }
+
+  void run(const Errand& input, quorate::flow& flow) const {
+    for (const auto* account : {"a", "b", "c"})
+      flow.ask<store::amounts>("payments", store::Add{input.name + account, 1}).value();
+  }
+};
+
+/// Responds to one inquiry, at once or after a deposit.
+struct helpdesk {
+  using inquiry = quorate::awaited_signal<Inquiry, std::int64_t>;
+  static constexpr std::string_view keyspace = "checkouts";
+  using signals = quorate::messages<inquiry>;
+  static std::string key(const Errand& input) { return input.name; }
+  static std::string key(const Inquiry& signal) { return signal.name; }
+
+  void run(const Errand& input, quorate::flow& flow) const {
+    for (;;) {
+      const auto request = flow.receive<inquiry>();
+      flow.respond(request, request->takes_step
+                                ? *flow.ask<store::amounts>("payments", store::Add{input.name, 1})
+                                : 0);
+    }
   }
 };
 
@@ -99,19 +138,56 @@ void measure_steps(caf::actor_system& system, const std::string& protocol, bool 
   std::cout << R"({"measured":)" << median(cpu_us[0]) << R"(,"baseline":)" << median(cpu_us[1]) << "}\n";
 }
 
+/// The kinds of request take turns, with one in flight. Prints the median of each in milliseconds.
+void measure_latency(caf::actor_system& system, const std::string& protocol, bool smoke) {
+  using quorate::bench::value_or_throw;
+  actor_cluster nodes{system, protocol, {"checkouts", "amounts"}};
+  auto& cluster = nodes.remote();
+  const auto payments = cluster.actor<store::amounts>("payments");
+  const auto errands = cluster.workflow<errand>("errand");
+  const auto desks = cluster.workflow<helpdesk>("helpdesk");
+  std::map<std::string, std::vector<double>> took_ms;
+  const auto time = [&](const std::string& kind, const auto& request) {
+    const auto began = std::chrono::steady_clock::now();
+    request();
+    took_ms[kind].push_back(
+        std::chrono::duration<double, std::milli>{std::chrono::steady_clock::now() - began}.count());
+  };
+  for (int round = 0; round < (smoke ? 5 : 400); ++round) {
+    const auto name = std::to_string(round);
+    value_or_throw(cluster.call(desks, Errand{name}));
+    time("command", [&] { value_or_throw(cluster.call(payments, store::Add{name, 1})); });
+    time("workflow", [&] {
+      value_or_throw(cluster.call(errands, Errand{name}));
+      if (const auto ended = cluster.call(errands, quorate::await_run{name}); !ended)
+        throw std::runtime_error{quorate::error_message(ended.error())};
+    });
+    time("signal", [&] { value_or_throw(cluster.call(desks, Inquiry{name}, {name})); });
+    time("later", [&] { value_or_throw(cluster.call(desks, Inquiry{name, true}, {name + "+"})); });
+  }
+  for (auto separator = '{'; auto& [kind, times] : took_ms)
+    std::cout << std::exchange(separator, ',') << '"' << kind << "\":" << median(times);
+  std::cout << "}\n";
+}
+
 void measure(caf::actor_system& system, const std::vector<std::string>& arguments) {
   auto words = arguments;
   const auto smoke = std::erase(words, "--smoke") > 0;
   if (words.size() == 2 && words[1] == "steps")
     return measure_steps(system, words[0], smoke);
+  if (words.size() == 2 && words[1] == "latency")
+    return measure_latency(system, words[0], smoke);
   if (arguments.size() != 1 || smoke)
-    throw std::invalid_argument{"usage: checkout_load PROTOCOL | checkout_load [--smoke] PROTOCOL steps"};
+    throw std::invalid_argument{
+        "usage: checkout_load PROTOCOL | checkout_load [--smoke] PROTOCOL steps|latency"};
   quorate::bench::measure_orders<shop_of_workflows>(system, words[0]);
 }
 
 std::vector<quorate::replicated_actor> actors() {
   auto all = store::actors();
   all.push_back(quorate::make_workflow<watchdog>("watchdog"));
+  all.push_back(quorate::make_workflow<errand>("errand"));
+  all.push_back(quorate::make_workflow<helpdesk>("helpdesk"));
   return all;
 }
 

@@ -3,6 +3,7 @@
 """Measures replicated actors: handles, messages, timers, waits, workers and workflows."""
 import argparse
 import json
+import math
 import os
 import statistics
 import subprocess
@@ -112,8 +113,23 @@ def steps(options: argparse.Namespace, report: Report) -> Rows:
                     figures["measured"], figures["baseline"], report)]
 
 
+def latency(options: argparse.Namespace, report: Report) -> Rows:
+    rows = []
+    for protocol in ("mencius", "paxos", "raft"):
+        of_protocol = argparse.Namespace(**vars(options) | {"protocol": protocol})
+        p50_ms = run_load(of_protocol, "latency", program="checkout_load")
+        measures = [("workflow", "a lone workflow of three steps", 9.0)]
+        if protocol == options.protocol:
+            measures += [("signal", "a signal with a response", 2.5), ("later", "the same after one step", math.inf)]
+        for kind, title, goal in measures:
+            rows.append([f"p50 of {title} / of a lone command, {protocol}", f"{p50_ms[kind]:.1f} ms",
+                         f"{p50_ms['command']:.1f} ms",
+                         report.goal(p50_ms[kind] / p50_ms["command"], at_most=goal, digits=1)])
+    return rows
+
+
 PARTS = {part.__name__: part for part in (handle, streams, messages, timers, wait, workers, busy, lateness)}
-PARTS |= {part.__name__: part for part in (checkout, steps, releases)}
+PARTS |= {part.__name__: part for part in (checkout, steps, latency, releases)}
 
 
 def main() -> int:

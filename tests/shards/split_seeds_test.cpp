@@ -23,10 +23,11 @@ void check_reached(const rare_counts& reached, const std::vector<std::string>& e
 }
 
 /// Odd seeds have lost messages and crashes around the split, and even seeds any faults.
-report run_split_bank(std::uint64_t seed, bool workflows) {
+report run_split_bank(std::uint64_t seed, bool workflows, bool auctions = false) {
   auto plan = seed % 2 == 0 ? bank::any_faults(seed / 2, protocol_of(seed).name) : bank::unsteady(seed);
   draw_splits(plan);
-  return bank::run_bank(plan, protocol_of(seed), {.simulation = traced(), .workflows = workflows});
+  return bank::run_bank(plan, protocol_of(seed),
+                        {.simulation = traced(), .workflows = workflows, .auctions = auctions});
 }
 
 }  // namespace
@@ -75,6 +76,14 @@ TEST_CASE("the bank's questions and workflows keep their invariants through spli
   check_reached(
       explore_splits(seeds_for_tier(100), [](std::uint64_t seed) { return run_split_bank(seed, true); }),
       {"split: a child is pruned", "payments: an account gets a reply"});
+}
+
+TEST_CASE("the bank's auctions keep their invariants through splits") {
+  if (run_options_of_environment().one_run())
+    return;
+  check_reached(
+      explore_splits(seeds_for_tier(60), [](std::uint64_t seed) { return run_split_bank(seed, true, true); }),
+      {"split: a child is pruned", "auctions: a bid gets a response"});
 }
 
 TEST_CASE("a split of actors without rules is refused by name, and the bank goes on") {

@@ -47,7 +47,7 @@ TEST_CASE("no further message name is built in") {
   CHECK(names_in({"quorate", "runtime/access", "runtime/framework", "runtime/machines"}, name) ==
         "workflow. workflow.Answer workflow.Cancel workflow.List workflow.Retry "
         "workflow.Show workflow.TaskDone "
-        "workflow.Terminate workflow.Wake workflow_wire.Ended");
+        "workflow.Terminate workflow.Wake workflow_wire.Ended workflow_wire.Response");
 }
 
 }  // namespace quorate::tidy::detected_names_test

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What becomes of the tasks and called runs that a run no longer waits for, and of runs at their limits.
+// Abandoned tasks and calls, and the cancellation of runs at their limits.
 #include "tests/workflows/program.hpp"
 
 namespace workflows_test {

@@ -53,6 +53,12 @@ struct Nudge {
   std::string run;
   QUORATE_FIELDS(Nudge, run)
 };
+/// Its sender waits for a number.
+struct Guess {
+  std::string run;
+  std::int64_t number = 0;
+  QUORATE_FIELDS(Guess, run, number)
+};
 struct Square {
   std::int64_t number = 0;
   QUORATE_FIELDS(Square, number)
@@ -62,7 +68,7 @@ struct Square {
 
 QUORATE_MESSAGES(workflows_test::Add, workflows_test::Get, workflows_test::Halve, workflows_test::Inflate,
                  workflows_test::Who, workflows_test::Visit, workflows_test::Notes, workflows_test::Begin,
-                 workflows_test::Say, workflows_test::Nudge, workflows_test::Square)
+                 workflows_test::Say, workflows_test::Nudge, workflows_test::Guess, workflows_test::Square)
 
 namespace workflows_test {
 
@@ -106,11 +112,13 @@ inline quorate::replicated_actor bank() {
   return quorate::replicate<accounts, Add, Get, Halve, Inflate, Who>("bank");
 }
 
+using guess = quorate::awaited_signal<Guess, std::int64_t>;
+
 /// A workflow whose function the test supplies.
 struct script {
   using function = std::function<std::string(const Begin&, quorate::flow&)>;
   static constexpr std::string_view keyspace = "runs";
-  using signals = quorate::messages<Say, Nudge>;
+  using signals = quorate::messages<Say, Nudge, guess>;
   template <class Message>
   static auto key(const Message& message) -> decltype(message.run) {
     return message.run;

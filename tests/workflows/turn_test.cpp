@@ -6,6 +6,7 @@
 #include "runtime/framework/effects/service_rows.hpp"
 #include "runtime/framework/effects/workflow_requests.hpp"
 #include "runtime/framework/host/actor_host.hpp"
+#include "runtime/framework/replicated/actor_features.hpp"
 #include "runtime/state/machine_view.hpp"
 #include "tests/workflows/program.hpp"
 
@@ -92,6 +93,56 @@ private:
 };
 
 }  // namespace
+
+TEST_CASE("below feature level 9, a run takes no started step, heartbeat timeout, awaited signal or start "
+          "with a signal") {
+  const quorate::probe_view empty;
+  for (const auto level : {8U, 9U}) {
+    lone_shard shard{empty,
+                     [](const Begin& begin, quorate::flow& flow) {
+                       flow.set_status_value(begin);
+                       if (begin.number == 1)
+                         flow.start_sleep(1h);
+                       if (begin.number == 2)
+                         flow.perform(Square{}, {.heartbeat_timeout = 1s});
+                       return flow.receive<Say>().text;
+                     },
+                     level};
+    const auto or_else = [&](errc refusal) { return level == 9 ? errc::ok : refusal; };
+    CHECK(shard.send(Begin{"b", 1}) == or_else(errc::precondition_failed));
+    CHECK(shard.send(Begin{"c", 2}) == or_else(errc::precondition_failed));
+    REQUIRE(shard.send(Begin{"a"}) == errc::ok);
+    CHECK(shard.run().status_value().empty() == (level == 8));
+    CHECK(shard.send(Guess{"a"}) == or_else(errc::not_spoken));
+    const auto signal = quorate::encode_request<quorate::workflow<script>>("script", Nudge{"d"});
+    CHECK(shard.execute(quorate::starting_with(signal, quorate::message_name<Begin>(),
+                                               quorate::encode_value(Begin{"d"}))) ==
+          or_else(errc::invalid_command));
+  }
+}
+
+TEST_CASE("a run keeps its last 1,000 responses, and leaves no row behind") {
+  const quorate::probe_view empty;
+  lone_shard shard{empty, [](const Begin& begin, quorate::flow& flow) -> std::string {
+                     flow.respond(flow.receive<guess>(), begin.number);
+                     flow.restart_with(Begin{begin.run, begin.number + 1});
+                   }};
+  REQUIRE(shard.send(Begin{"a"}) == errc::ok);
+  const auto send = [&](int id) {
+    const auto signal = quorate::encode_request<quorate::workflow<script>>("script", Guess{"a"});
+    REQUIRE(shard.execute(quorate::awaiting_response(signal, std::to_string(id))) == errc::ok);
+    shard.tick();
+    return shard.run().restarts();
+  };
+  for (int id = 0; id <= 1'000; ++id)
+    static_cast<void>(send(id));
+  CHECK(send(1) == 1'001);
+  CHECK(send(0) == 1'002);
+  REQUIRE(shard.execute(quorate::workflow_request("script", built_in::terminate, "a",
+                                                  quorate::workflow_wire::Control{})) == errc::ok);
+  REQUIRE(shard.execute(quorate::erase_run_request("script", "a")) == errc::ok);
+  CHECK(!quorate::actor_features::has_rows(shard.rows, "script"));
+}
 
 TEST_CASE("ended steps keep the digest of their messages from feature level 9 on") {
   for (const auto level : {8U, 9U}) {

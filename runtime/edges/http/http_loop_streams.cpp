@@ -27,9 +27,9 @@ feed_subscribe subscription_to(const stream_wish& wanted, const principal& who) 
 
 /// After a command, any other error would tell the client that the command was not executed.
 http_answer failed_wait(const stream_wait& wanted, std::string_view why, errc code = errc::no_quorum) {
-  if (wanted.is_needed != nullptr && code == errc::forbidden)
+  if (wanted.follows_query && code == errc::forbidden)
     return error_answer(code, why);
-  if (wanted.is_needed != nullptr)
+  if (wanted.follows_query)
     return error_answer(http_error::no_quorum, "The wait failed; repeat the request. " + std::string{why});
   return error_answer(http_error::unknown_outcome,
                       "The command was executed, but the wait failed; repeat it with its Idempotency-Key. " +

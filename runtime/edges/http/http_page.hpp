@@ -80,12 +80,13 @@ using next_query = std::function<std::optional<payload>(std::string_view body)>;
 struct stream_wait {
   stream_wish stream;
   /// Sets the stream's start from the command's result. Returns false if that is unreadable.
-  bool (*begin)(std::string_view result, stream_wish& stream) = nullptr;
+  std::function<bool(std::string_view result, stream_wish& stream)> begin;
   /// Returns the response if this row ends the wait.
   std::function<std::optional<http_answer>(const feed_row& row, stream_wish& stream)> answer;
   http_answer (*timed_out)(const stream_wish& stream) = nullptr;
-  /// Set if the stream follows a query instead. Returns whether to wait; if not, own_request::answer responds.
+  /// If it is set and returns false, own_request::answer responds without a wait.
   bool (*is_needed)(std::string_view result) = nullptr;
+  bool follows_query = false;
 };
 
 /// A request for the node, and what is made of its answer: for pages whose answer has more in it than the node says.

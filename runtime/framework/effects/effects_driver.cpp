@@ -140,8 +140,8 @@ void effects_driver::run_timers(std::span<const member> members, duration patien
   }
   const auto has_run = tick_ == token{} && head_.ticks() != ticks_before_;
   out.again_at =
-      std::max(has_run ? now : tick_at_,
-               ticking_.begins(setup_.self, members, node_id{head_.ticker()}, head_.ticks(), patience, now));
+      std::max(has_run ? now : tick_at_, ticking_.begins({setup_.self, members, patience, first_, is_slow_},
+                                                         node_id{head_.ticker()}, head_.ticks(), now));
   if (out.again_at > now)
     return;
   effect_wire::Request request;
@@ -161,8 +161,8 @@ void effects_driver::carry_letters(const store_view& rows, std::span<const membe
   }
   out.busy = true;
   // Only the oldest letter counts as progress: this group's courier may reach some targets and not others.
-  const auto begins =
-      carrying_.begins(setup_.self, members, node_id{head_.courier()}, head_.outbox_first(), patience, now);
+  const auto begins = carrying_.begins({setup_.self, members, patience, first_, is_slow_},
+                                       node_id{head_.courier()}, head_.outbox_first(), now);
   if (begins > now) {
     out.again_at = std::min(out.again_at, begins);
     return courier_.stop();

@@ -49,6 +49,11 @@ public:
   /// `state` is the replica's whole store. \pre this node is one of `members`, and `clock` has its time
   [[nodiscard]] output step(const store_view& state, std::span<const member> members, duration patience,
                             time_point now);
+  /// See duty_roster.
+  void set_standing(node_id first, bool is_slow) {
+    first_ = first;
+    is_slow_ = is_slow;
+  }
   void on(const client_reply& reply, time_point now);
   /// Forgets the pending work, while the replica is quarantined or no member, or its shard has ended.
   void stop();
@@ -70,6 +75,8 @@ private:
   majority_clock clock_;
   effect_wire::Head head_;
   std::uint64_t requests_ = 0;
+  node_id first_{};
+  bool is_slow_ = false;
 
   duty_turn ticking_;
   token tick_{};  ///< in flight, or 0

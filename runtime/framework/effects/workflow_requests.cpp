@@ -1,11 +1,19 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/framework/effects/workflow_requests.hpp"
 
+#include "runtime/encoding/base64.hpp"
+
 #include <algorithm>
 #include <array>
 #include <charconv>
 
 namespace quorate {
+
+std::vector<detail::collection_split> workflow_split_rules() {
+  using split = detail::collection_split;
+  return {{std::string{stopped_runs_map}, split::method::by_key, split::key_form::raw},
+          {std::string{task_runs_map}, split::method::by_key, split::key_form::raw}};
+}
 
 actor_request workflow_request(std::string_view workflow, std::string_view message,
                                std::optional<std::string_view> key,
@@ -58,9 +66,38 @@ actor_request task_check_request(std::string_view workflow, std::string_view key
   return workflow_request(workflow, workflow_messages::show, key, show);
 }
 
-bool is_task_abandoned(std::string_view response) {
+actor_request heartbeat_request(std::string_view workflow, std::string_view key,
+                                const effect_wire::Ticket& task, std::optional<std::string_view> progress) {
+  workflow_wire::Extension extension;
+  *extension.mutable_heartbeat()->mutable_ticket() = task;
+  if (progress)
+    extension.mutable_heartbeat()->set_progress(std::string{*progress});
+  return make_actor_request({workflow, workflow_messages::task_done, key, encode_extension(extension)},
+                            false);
+}
+
+std::optional<workflow_wire::TaskState> task_state_in(std::string_view response) {
   workflow_wire::Report report;
-  return report.ParseFromArray(response.data(), static_cast<int>(response.size())) && report.task_abandoned();
+  if (report.ParseFromArray(response.data(), static_cast<int>(response.size())) && report.task_abandoned())
+    return std::nullopt;
+  return report.task();
+}
+
+std::string task_token(const effect_wire::Event& event) {
+  effect_wire::Event token;
+  token.mutable_from()->set_actor(event.from().actor());
+  token.mutable_from()->set_key(event.from().key());
+  *token.mutable_task() = event.task();
+  return encoding::to_base64(token.SerializeAsString());
+}
+
+std::optional<effect_wire::Event> parse_task_token(std::string_view workflow, std::string_view token) {
+  const auto bytes = encoding::from_base64(token);
+  effect_wire::Event event;
+  if (!bytes || !event.ParseFromString(*bytes) || !event.task().has_ticket() ||
+      event.from().actor() != workflow)
+    return std::nullopt;
+  return event;
 }
 
 std::string task_id(const effect_wire::Ticket& ticket) {

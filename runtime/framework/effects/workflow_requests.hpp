@@ -5,6 +5,7 @@
 
 #include "runtime/access/workflow_message_names.hpp"
 #include "runtime/effects/workflows.pb.h"
+#include "runtime/framework/replicated/actor_definition.hpp"
 #include "runtime/framework/replicated/actor_request.hpp"
 
 #include <span>
@@ -20,6 +21,8 @@ inline constexpr std::uint32_t run_control_level = 9;
 /// The only maps of a workflow that belong to no entity. Their keys are those of runs.
 inline constexpr std::string_view stopped_runs_map = "stopped runs";
 inline constexpr std::string_view task_runs_map = "runs with tasks";
+/// The rules by which a split divides them.
+[[nodiscard]] std::vector<detail::collection_split> workflow_split_rules();
 
 namespace limits {
 inline constexpr std::uint32_t run_steps_max = 1'000;  ///< each question and task of a step counts
@@ -30,6 +33,13 @@ inline constexpr std::uint32_t run_signals_max = 1'000;  ///< that wait
 inline constexpr int run_waiters_max = 100;
 inline constexpr std::size_t run_text_bytes_max = 1'024;  ///< of a reason or a status
 inline constexpr std::uint32_t listed_runs_max = 1'000;
+inline constexpr int started_steps_max = 256;  ///< that are open
+inline constexpr std::size_t wait_subjects_max = 1'000;
+inline constexpr std::size_t status_value_bytes_max = std::size_t{16} << 10;
+inline constexpr std::size_t task_progress_bytes_max = std::size_t{4} << 10;
+/// It must fit into the result of a command, with its Response.
+inline constexpr std::size_t signal_response_bytes_max = std::size_t{63} << 10;
+inline constexpr std::uint64_t kept_responses_max = 1'000;  ///< of `run_bytes_max` in all
 }  // namespace limits
 
 /// Encodes a request with a name of `workflow_messages`. Only a List has no key.
@@ -57,8 +67,18 @@ inline constexpr std::uint32_t listed_runs_max = 1'000;
 /// Encodes the query whether the run still waits for this attempt of a task.
 [[nodiscard]] actor_request task_check_request(std::string_view workflow, std::string_view key,
                                                const effect_wire::Ticket& task);
-/// Reads its response. A node of an earlier release does not say, which counts as false.
-[[nodiscard]] bool is_task_abandoned(std::string_view response);
+/// Encodes a worker's heartbeat. Without `progress`, the last one stays.
+[[nodiscard]] actor_request heartbeat_request(std::string_view workflow, std::string_view key,
+                                              const effect_wire::Ticket& task,
+                                              std::optional<std::string_view> progress);
+/// Reads the response to either. Nothing if the run has abandoned the attempt, which a node of an earlier release never says.
+[[nodiscard]] std::optional<workflow_wire::TaskState> task_state_in(std::string_view response);
+
+/// Returns the text by which a worker names this task. It is no credential: the worker's rights are checked.
+[[nodiscard]] std::string task_token(const effect_wire::Event& event);
+/// Returns an event with only `from` and `task`, or nothing unless the token is one of this workflow.
+[[nodiscard]] std::optional<effect_wire::Event> parse_task_token(std::string_view workflow,
+                                                                 std::string_view token);
 
 /// Returns the ID of a task, which all its attempts share.
 [[nodiscard]] std::string task_id(const effect_wire::Ticket& ticket);

@@ -119,16 +119,19 @@ machine_answer actor_batch::execute(const command_view& command) {
       state_.level() >= pools_level)
     return execute_lease_request(command.body, state_);
   const auto envelope = parse_envelope(command.body);
-  if (!envelope || (envelope->awaits_event && state_.level() < event_waits_level))
+  if (!envelope || state_.level() < level_of_envelope(command.body))
     return malformed_envelope();
   const auto& type = look_up(*envelope);
   if (type.enabled < (envelope->key ? actor_features::keyed : actor_features::unkeyed))
     return unknown_command(*envelope, type);
+  if (!type.is_workflow && (envelope->signal_id || !envelope->start_name.empty()))
+    return {errc::invalid_command,
+            "The actor " + quoted(envelope->actor) + " is no workflow, so it has no runs to start or await."};
   const auto last_event = envelope->awaits_event ? read_effects_head(state_).event_last() : 0;
   auto answer =
       invoke(type, *envelope,
              {command.time_ms, identity_of(index_.value, command.id.session.value, command.id.number.value),
-              true, command.who},
+              true, command.who, nullptr, &*envelope},
              false);
   if (envelope->awaits_event && answer.code == errc::ok)
     answer.body = encode_stream_position(last_event, at_.shard);
@@ -479,16 +482,9 @@ bool actor_batch::run_letter(const effect_wire::Letter& letter, std::uint64_t ti
   effect_tables tables{state_};
   tables.advance_time(time_ms);
   if (letter.has_sender()) {
-    auto back = letter_back(letter, at_, state_.level());
-    if (letter.ask().has_ticket()) {
-      const auto is_rejected = answer.code == errc::precondition_failed;
-      set_answer(back, letter.ask().ticket(),
-                 is_rejected ? effect_wire::Outcome::REJECTED : effect_wire::Outcome::FAILED, answer.body);
-    } else {
-      back.set_type(undelivered_name(letter.type()));
-      back.set_body(encode_returned({answer.body, letter.body()}));
-    }
-    post_letter(tables, at_, std::move(back), identity);
+    const auto kind = answer.code == errc::precondition_failed ? effect_wire::Outcome::REJECTED
+                                                               : effect_wire::Outcome::FAILED;
+    post_letter(tables, at_, letter_with_outcome(letter, at_, state_.level(), kind, answer.body), identity);
   } else {
     auto failed = letter;
     failed.set_reason(std::move(answer.body));

@@ -141,8 +141,9 @@ std::vector<access_need> actor_host::needs_in_state(const command_view& command,
 std::optional<std::vector<access_need>> actor_host::revised_needs_in_state(const command_view& command,
                                                                            const store_view&,
                                                                            std::uint32_t level) const {
-  const auto first_level =
-      command.body.starts_with(effects_request_tag) ? actor_effects_level : workflows_level;
+  const auto first_level = command.body.starts_with(effects_request_tag)
+                               ? actor_effects_level
+                               : std::max(workflows_level, level_of_envelope(command.body));
   return level < first_level ? std::optional{std::vector<access_need>{}} : std::nullopt;
 }
 
@@ -235,7 +236,10 @@ bool actor_host::frees_space(const command_view& command) const {
 
 std::vector<access_need> actor_host::needs(const command_view& command) const {
   auto all = actor_needs(access_verb::write, command.body);
-  if (awaits_event(command.body) && !all.empty())
+  const auto envelope = level_of_envelope(command.body) != 0 ? parse_envelope(command.body) : std::nullopt;
+  if (envelope && !envelope->start_name.empty())
+    all.push_back(actor_needs(access_verb::write, command.body).front());
+  if (envelope && (envelope->awaits_event || envelope->signal_id))
     all.push_back(actor_needs(access_verb::read, command.body).front());
   return all;
 }
@@ -243,8 +247,7 @@ std::vector<access_need> actor_host::needs(const command_view& command) const {
 std::optional<std::vector<access_need>> actor_host::revised_needs(const command_view& command,
                                                                   std::uint32_t level) const {
   // Earlier releases cannot parse such a command.
-  return level < event_waits_level && awaits_event(command.body) ? std::optional{std::vector<access_need>{}}
-                                                                 : std::nullopt;
+  return level < level_of_envelope(command.body) ? std::optional{std::vector<access_need>{}} : std::nullopt;
 }
 
 std::vector<access_need> actor_host::needs_to_ask(std::string_view request) const {

@@ -73,8 +73,7 @@ split_rules_by_actor enabled_split_rules(const store_view& rows) {
     const auto rest = feature.substr(actor.size());
     auto& own = rules[std::string{actor}];
     if (feature == actor_features::command(actor, workflow_messages::terminate))
-      for (const auto name : {stopped_runs_map, task_runs_map})
-        own.push_back({std::string{name}, collection_split::method::by_key, collection_split::key_form::raw});
+      std::ranges::move(workflow_split_rules(), std::back_inserter(own));
     else if (auto rule = rest.starts_with('@') ? parse_split_rule(rest.substr(1)) : std::nullopt)
       own.push_back(std::move(*rule));
     return true;

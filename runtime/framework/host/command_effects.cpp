@@ -26,6 +26,22 @@ caller_info client_named(std::string_view name) {
   return name.starts_with(node_prefix) ? caller_info{kind::node, std::string{own}} : caller_info{};
 }
 
+/// Returns a letter from the target of `question` to its sender, without its type and body.
+effect_wire::Letter letter_back(const effect_wire::Letter& question, const group_location& at,
+                                std::uint32_t level) {
+  ENSURE(question.has_sender(), "a letter without a sender cannot return");
+  auto back = question;
+  back.clear_sender();
+  back.clear_ask();
+  *back.mutable_to() = question.sender();
+  if (question.within_keyspace())
+    back.mutable_to()->set_keyspace(at.keyspace);
+  back.set_returned(true);
+  if (level >= workflows_level)
+    *back.mutable_from() = question.to();
+  return back;
+}
+
 }  // namespace
 
 bool group_location::holds(const effect_wire::Address& address) const {
@@ -51,21 +67,6 @@ void post_letter(effect_tables& tables, const group_location& from, effect_wire:
   tables.post(std::move(letter), is_local);
 }
 
-effect_wire::Letter letter_back(const effect_wire::Letter& question, const group_location& at,
-                                std::uint32_t level) {
-  ENSURE(question.has_sender(), "a letter without a sender cannot return");
-  auto back = question;
-  back.clear_sender();
-  back.clear_ask();
-  *back.mutable_to() = question.sender();
-  if (question.within_keyspace())
-    back.mutable_to()->set_keyspace(at.keyspace);
-  back.set_returned(true);
-  if (level >= workflows_level)
-    *back.mutable_from() = question.to();
-  return back;
-}
-
 void set_answer(effect_wire::Letter& letter, const effect_wire::Ticket& ticket,
                 effect_wire::Outcome::Kind kind, std::string_view body) {
   effect_wire::Answer answer;
@@ -76,19 +77,28 @@ void set_answer(effect_wire::Letter& letter, const effect_wire::Ticket& ticket,
   letter.set_body(answer.SerializeAsString());
 }
 
+effect_wire::Letter letter_with_outcome(const effect_wire::Letter& question, const group_location& at,
+                                        std::uint32_t level, effect_wire::Outcome::Kind kind,
+                                        std::string_view body) {
+  auto back = letter_back(question, at, level);
+  if (question.ask().has_ticket()) {
+    set_answer(back, question.ask().ticket(), kind, body);
+  } else {
+    back.set_type(kind == effect_wire::Outcome::OK ? reply_name(question.type())
+                                                   : undelivered_name(question.type()));
+    back.set_body(encode_returned({body, question.body()}));
+  }
+  return back;
+}
+
 void command_effects::save(std::string_view response) {
   if (const auto* question = cause_.letter; question != nullptr && question->has_ask() && !is_deferred_) {
     if (response.size() > limits::outcome_bytes_max)
       throw std::length_error{"its response has " + std::to_string(response.size()) +
                               " bytes, and the limit is " + std::to_string(limits::outcome_bytes_max)};
-    auto back = letter_back(*question, at_, rows_.level());
-    if (question->ask().has_ticket()) {
-      set_answer(back, question->ask().ticket(), effect_wire::Outcome::OK, response);
-    } else {
-      back.set_type(reply_name(question->type()));
-      back.set_body(encode_returned({response, question->body()}));
-    }
-    post_letter(tables(), at_, std::move(back), cause_.identity);
+    post_letter(tables(), at_,
+                letter_with_outcome(*question, at_, rows_.level(), effect_wire::Outcome::OK, response),
+                cause_.identity);
   }
   if (tables_)
     tables_->save();
@@ -257,6 +267,26 @@ std::optional<effect_wire::Letter> command_effects::defer_answer() {
   auto back = letter_back(*cause_.letter, at_, rows_.level());
   set_answer(back, cause_.letter->ask().ticket(), effect_wire::Outcome::OK, {});
   return back;
+}
+
+std::optional<effect_wire::Letter> command_effects::defer_response() {
+  if (cause_.letter == nullptr || !cause_.letter->has_ask())
+    return std::nullopt;
+  is_deferred_ = true;
+  auto question = *cause_.letter;
+  // Only a reply to an actor repeats the question.
+  if (question.ask().has_ticket())
+    question.clear_body();
+  return question;
+}
+
+void command_effects::answer(const effect_wire::Letter& question, const effect_wire::Outcome& outcome) {
+  post(letter_with_outcome(question, at_, rows_.level(), outcome.kind(), outcome.body()));
+}
+
+void command_effects::require_admin(std::string_view what) const {
+  if (cause_.who.is_checked && !cause_.who.is_admin)
+    throw effect_refused{errc::forbidden, std::string{what} + " needs the grant admin."};
 }
 
 void command_effects::post(effect_wire::Letter answer) {

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "runtime/framework/effects/effect_tables.hpp"
+#include "runtime/framework/replicated/actor_request.hpp"
 #include "runtime/framework/replicated/handler_effects.hpp"
 #include "runtime/state/machine_view.hpp"
 
@@ -33,9 +34,10 @@ void ensure_letter_source(effect_tables& tables, const group_location& from, std
 void post_letter(effect_tables& tables, const group_location& from, effect_wire::Letter letter,
                  std::uint64_t seed);
 
-/// Returns a letter from the target of `question` to its sender. The caller sets its type and body.
-[[nodiscard]] effect_wire::Letter letter_back(const effect_wire::Letter& question, const group_location& at,
-                                              std::uint32_t level);
+/// Returns the letter that tells the sender of `question` its response, or why it has failed.
+[[nodiscard]] effect_wire::Letter letter_with_outcome(const effect_wire::Letter& question,
+                                                      const group_location& at, std::uint32_t level,
+                                                      effect_wire::Outcome::Kind kind, std::string_view body);
 /// Makes `letter` the Answer to the question with this ticket.
 void set_answer(effect_wire::Letter& letter, const effect_wire::Ticket& ticket,
                 effect_wire::Outcome::Kind kind, std::string_view body);
@@ -49,6 +51,7 @@ public:
     bool is_client = false;
     principal_view who = {};                      ///< of a client's command
     const effect_wire::Letter* letter = nullptr;  ///< of a timer or a message
+    const actor_envelope* envelope = nullptr;     ///< of a client's command
   };
 
   /// `rows` is the invocation's undo layer.
@@ -80,6 +83,11 @@ public:
   [[nodiscard]] bool is_for_client() const { return cause_.is_client; }
   /// The timer or message that is being handled. Null for a client's command.
   [[nodiscard]] const effect_wire::Letter* letter() const { return cause_.letter; }
+  /// Null for a timer or a message.
+  [[nodiscard]] const actor_envelope* envelope() const { return cause_.envelope; }
+  [[nodiscard]] std::uint32_t shard() const { return at_.shard; }
+  /// Refuses a client's command with `forbidden` unless an administrator has sent it. `what` begins the error's sentence.
+  void require_admin(std::string_view what) const;
   [[nodiscard]] bool is_paused() { return tables().head().paused(); }
   /// The outcome returns as an Answer.
   void ask(const handler_call& by, outgoing_message question, effect_wire::Ask how);
@@ -87,6 +95,9 @@ public:
   /// If the message asks for the end of a run, returns the letter for `post` that answers it, and `save` does not.
   [[nodiscard]] std::optional<effect_wire::Letter> defer_answer();
   void post(effect_wire::Letter answer);
+  /// If the message is a question, returns it for `answer`, and `save` does not answer it.
+  [[nodiscard]] std::optional<effect_wire::Letter> defer_response();
+  void answer(const effect_wire::Letter& question, const effect_wire::Outcome& outcome);
   /// Accepts effects while the outbox or the events are full. It is for a command that they must not block.
   void allow_overflow() { may_overflow_ = true; }
   /// Lets the limits of one handler's effects count from here on.

@@ -10,6 +10,24 @@ namespace {
 
 constexpr std::uint8_t has_key_flag = 1;
 constexpr std::uint8_t awaits_event_flag = 2;
+constexpr std::uint8_t has_signal_id_flag = 4;
+constexpr std::uint8_t has_start_flag = 8;
+constexpr std::uint8_t option_flags = has_signal_id_flag | has_start_flag;
+constexpr std::uint8_t known_flags = has_key_flag | awaits_event_flag | option_flags;
+
+void put_name(std::string& bytes, std::string_view name) {
+  put_little(bytes, static_cast<std::uint8_t>(name.size()));
+  bytes += name;
+}
+
+template <class Change>
+payload changed_body(const payload& body, const Change& change) {
+  auto envelope = parse_envelope(body.view().substr(1));
+  if (!envelope)
+    return body;
+  change(*envelope);
+  return make_actor_request(*envelope, false).body;
+}
 
 }  // namespace
 
@@ -18,30 +36,55 @@ actor_request make_actor_request(const actor_envelope& envelope, bool is_query) 
   std::string bytes(1, static_cast<char>(actor_service));
   if (envelope.actor.size() > limits::actor_name_bytes_max ||
       envelope.message_name.size() > limits::message_name_bytes_max ||
-      key.size() > limits::actor_key_bytes_max)
+      key.size() > limits::actor_key_bytes_max || envelope.signal_id.value_or("").size() > UINT8_MAX ||
+      envelope.start_name.size() > limits::message_name_bytes_max)
     return {is_query, {}, payload{std::move(bytes)}};
   bytes.reserve(6 + envelope.actor.size() + envelope.message_name.size() + key.size() +
                 envelope.message.size());
   put_little(bytes, static_cast<std::uint8_t>((envelope.key ? has_key_flag : 0) |
-                                              (envelope.awaits_event ? awaits_event_flag : 0)));
-  for (const auto name : {envelope.actor, envelope.message_name}) {
-    put_little(bytes, static_cast<std::uint8_t>(name.size()));
-    bytes += name;
-  }
+                                              (envelope.awaits_event ? awaits_event_flag : 0) |
+                                              (envelope.signal_id ? has_signal_id_flag : 0) |
+                                              (envelope.start_name.empty() ? 0 : has_start_flag)));
+  put_name(bytes, envelope.actor);
+  put_name(bytes, envelope.message_name);
   if (envelope.key) {
     put_little(bytes, static_cast<std::uint16_t>(key.size()));
     bytes += key;
+  }
+  if (envelope.signal_id)
+    put_name(bytes, *envelope.signal_id);
+  if (!envelope.start_name.empty()) {
+    put_name(bytes, envelope.start_name);
+    put_little(bytes, static_cast<std::uint32_t>(envelope.start.size()));
+    bytes += envelope.start;
   }
   bytes += envelope.message;
   return {is_query, qualified_key(envelope), payload{std::move(bytes)}};
 }
 
 payload awaiting_event(const payload& body) {
-  auto envelope = parse_envelope(body.view().substr(1));
-  if (!envelope)
-    return body;
-  envelope->awaits_event = true;
-  return make_actor_request(*envelope, false).body;
+  return changed_body(body, [](actor_envelope& envelope) { envelope.awaits_event = true; });
+}
+
+actor_request awaiting_response(actor_request signal, std::string_view id) {
+  signal.body = changed_body(signal.body, [&](actor_envelope& envelope) { envelope.signal_id = id; });
+  return signal;
+}
+
+actor_request starting_with(actor_request signal, std::string_view name, std::string_view input) {
+  signal.body = changed_body(signal.body, [&](actor_envelope& envelope) {
+    envelope.start_name = name;
+    envelope.start = input;
+  });
+  return signal;
+}
+
+std::uint32_t level_of_envelope(std::string_view bytes) {
+  // Other flags belong to the service's own requests.
+  const auto flags = bytes.empty() ? 0U : static_cast<std::uint8_t>(bytes.front());
+  if (flags <= known_flags && (flags & option_flags) != 0)
+    return envelope_options_level;
+  return awaits_event(bytes) ? event_waits_level : 0;
 }
 
 bool awaits_event(std::string_view bytes) {
@@ -57,9 +100,14 @@ std::optional<actor_envelope> parse_envelope(std::string_view bytes) {
   envelope.awaits_event = awaits_event(bytes);
   if ((flags & has_key_flag) != 0)
     envelope.key = in.take(in.little<std::uint16_t>());
+  if ((flags & has_signal_id_flag) != 0)
+    envelope.signal_id = in.take(in.little<std::uint8_t>());
+  if ((flags & has_start_flag) != 0) {
+    envelope.start_name = in.take(in.little<std::uint8_t>());
+    envelope.start = in.take(in.little<std::uint32_t>());
+  }
   envelope.message = in.take(in.left());
-  if (!in.ok() || flags > (has_key_flag | awaits_event_flag) ||
-      envelope.key.value_or("").size() > limits::actor_key_bytes_max)
+  if (!in.ok() || flags > known_flags || envelope.key.value_or("").size() > limits::actor_key_bytes_max)
     return std::nullopt;
   return envelope;
 }

@@ -18,14 +18,23 @@ inline constexpr service_id actor_service = 2;
 /// The feature level from which the sender of a command can wait for an event.
 inline constexpr std::uint32_t event_waits_level = 7;
 
+/// The feature level from which a command can have the last parts of `actor_envelope`.
+inline constexpr std::uint32_t envelope_options_level = 9;
+
 /// The parts of a request. Format: flags (1 byte), actor and message name (each after a 1-byte length), the
-/// key if there is one (after a 2-byte length), and the encoded message.
+/// key if there is one (after a 2-byte length), the signal's ID if there is one (after a 1-byte length), the start's name and
+/// message if there is one (after lengths of 1 and 4 bytes), and the encoded message.
 struct actor_envelope {
   std::string_view actor;
   std::string_view message_name;
   std::optional<std::string_view> key;
   std::string_view message;
   bool awaits_event = false;  ///< the response is a position in the event stream, instead of the handler's
+  /// Set if the sender waits for a run's response to this signal. Unless it is empty, a retry has the same one.
+  std::optional<std::string_view> signal_id = {};
+  /// Unless the name is empty, this input starts the signal's run if its key has none.
+  std::string_view start_name = {};
+  std::string_view start = {};
 };
 
 /// A request that is ready for `client::submit`, `client::query` or a `client_request`.
@@ -51,6 +60,13 @@ struct actor_request {
 [[nodiscard]] payload awaiting_event(const payload& body);
 /// Whether that is set in a request without its service byte.
 [[nodiscard]] bool awaits_event(std::string_view bytes);
+
+/// These two set `signal_id`, or the start. \pre the ID and the name have at most 255 bytes
+[[nodiscard]] actor_request awaiting_response(actor_request signal, std::string_view id);
+[[nodiscard]] actor_request starting_with(actor_request signal, std::string_view name,
+                                          std::string_view input);
+/// Returns the feature level below which a command without its service byte counts as malformed.
+[[nodiscard]] std::uint32_t level_of_envelope(std::string_view bytes);
 
 /// Parses a request without its service byte. The result points into `bytes`.
 [[nodiscard]] std::optional<actor_envelope> parse_envelope(std::string_view bytes);

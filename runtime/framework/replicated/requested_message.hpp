@@ -7,15 +7,15 @@
 
 namespace quorate {
 
-/// Returns the full name of the message in the body of a command, sequenced command, query or call of a pool. The
+/// Returns the full names of the messages in the body of a command, sequenced command, query or call of a pool. The
 /// result points into `body`, and is empty if that is not for an actor.
-[[nodiscard]] inline std::string_view requested_message(std::string_view body) {
+[[nodiscard]] inline sent_messages requested_message(std::string_view body) {
   if (body.starts_with(static_cast<char>(sequence_service)) && body.size() > sequence_header_bytes)
     body.remove_prefix(sequence_header_bytes);
   if (!body.starts_with(static_cast<char>(actor_service)))
     return {};
   const auto envelope = parse_envelope(body.substr(1));
-  return envelope ? envelope->message_name : std::string_view{};
+  return envelope ? sent_messages{envelope->message_name, envelope->start_name} : sent_messages{};
 }
 
 }  // namespace quorate

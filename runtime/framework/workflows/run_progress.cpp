@@ -5,6 +5,7 @@
 #include "actors/hash.hpp"
 #include "actors/wording.hpp"
 #include "runtime/framework/replicated/actor_features.hpp"
+#include "runtime/framework/workflows/run_tasks.hpp"
 
 #include <algorithm>
 
@@ -35,7 +36,7 @@ bool awaits_retry(const workflow_wire::Run& run, const workflow_wire::Step& step
 }
 
 void run_progress::advance(const std::optional<std::string>& refused) {
-  end_step_if_due();
+  end_due_steps();
   if (refused)
     stop(*refused);
   go_on();
@@ -66,54 +67,95 @@ std::uint64_t run_progress::next_run_id() {
   return effects_.random().next() | 1U;
 }
 
-void run_progress::abandon_step() {
-  const auto& step = *store_.open_step();
+void run_progress::tell_called_runs(const workflow_wire::Step& step, bool stays) {
+  const auto position = store_.position_of(step);
   // A call may name an actor that is no workflow, which would reject the message.
   const auto has_called_runs =
       step.kind() == workflow_wire::Step::CALL &&
       actor_features::version_for_actors(call_.rows, step.target(), workflow_messages::wake) != 0;
-  const auto calls = has_called_runs ? store_.read_calls() : workflow_wire::Calls{};
+  const auto calls = has_called_runs ? store_.read_calls(position) : workflow_wire::Calls{};
   for (int item = 0; item < calls.keys_size(); ++item) {
     if (step.items(item).done())
       continue;
     workflow_wire::Extension extension;
     auto& leave = *extension.mutable_leave();
     leave.mutable_ticket()->set_run(run_.id());
-    leave.mutable_ticket()->set_step(run_.steps() - 1);
+    leave.mutable_ticket()->set_step(position);
     leave.mutable_ticket()->set_item(static_cast<std::uint32_t>(item));
-    leave.set_cancel(step.cancels_abandoned());
-    // No limit may keep a step open. There is at most one of these for each call.
+    leave.set_cancel(stays || step.cancels_abandoned());
+    leave.set_stays(stays);
+    // No limit may keep a step open. There are at most two of these for each call.
     effects_.allow_overflow();
     effects_.send(call_,
                   {std::string{workflow_messages::wake}, encode_extension(extension), step.target(),
                    calls.keys(item), calls.has_keyspace() ? std::optional{calls.keyspace()} : std::nullopt});
     effects_.reset_limits();
   }
-  store_.end_step(now_ms_);
 }
 
-void run_progress::end_step_if_due() {
-  auto* step = store_.open_step();
-  if (step == nullptr)
+void run_progress::abandon_step(workflow_wire::Step& step) {
+  tell_called_runs(step, false);
+  store_.end_step(step, now_ms_);
+}
+
+void run_progress::abandon_open_steps() {
+  // The wait comes first, so that the end of a started step does not decide it.
+  for (auto* step = store_.open_step(); step != nullptr || !run_.started().empty(); step = nullptr) {
+    auto& open = step != nullptr ? *step : *run_.mutable_started()->rbegin();
+    open.set_cancelled(true);
+    abandon_step(open);
+  }
+}
+
+void run_progress::cancel_step(workflow_wire::Step& step) {
+  if (step.cancel_requested() || step.kind() == workflow_wire::Step::ASK)
     return;
-  if (run_.cancel_requested() && !run_.cancel_delivered() && is_interruptible(*step)) {
+  step.set_cancel_requested(true);
+  if (step.kind() == workflow_wire::Step::CALL)
+    tell_called_runs(step, true);
+  // No worker has a task between its attempts.
+  else if (step.kind() == workflow_wire::Step::SLEEP || step.items(0).has_again_ms())
+    store_.add_outcome(step, 0, cancelled_outcome(), now_ms_);
+}
+
+const workflow_wire::Step* run_progress::first_timeout() const {
+  const workflow_wire::Step* first = nullptr;
+  store_.for_each_open_step([&](const workflow_wire::Step& step) {
+    if (step.due_ms() != 0 && (first == nullptr || step.due_ms() < first->due_ms()) &&
+        !awaits_retry(run_, step))
+      first = &step;
+  });
+  return first;
+}
+
+void run_progress::end_due_steps() {
+  if (auto* step = store_.open_step();
+      step != nullptr && run_.cancel_requested() && !run_.cancel_delivered() && is_interruptible(*step)) {
     step->set_cancelled(true);
     run_.set_cancel_delivered(true);
+    abandon_step(*step);
   }
-  if (step->cancelled() || (step->due_ms() != 0 && step->due_ms() <= now_ms_ && !awaits_retry(run_, *step)))
-    abandon_step();
+  fail_silent_attempts(store_, now_ms_);
+  for (const auto* due = first_timeout(); due != nullptr && due->due_ms() <= now_ms_; due = first_timeout()) {
+    auto& step = *store_.open_step_at(store_.position_of(*due));
+    if (step.is_started() && step.kind() == workflow_wire::Step::SLEEP)
+      store_.add_outcome(step, 0, {}, now_ms_);
+    else
+      abandon_step(step);
+  }
 }
 
 std::optional<std::uint64_t> run_progress::replay_due_ms() {
   if (run_.status() != workflow_wire::RUNNING)
     return std::nullopt;
-  const auto* step = store_.open_step();
-  if (step == nullptr)
+  if (store_.open_step() == nullptr)
     return now_ms_;
   std::optional<std::uint64_t> due_ms;
-  for (const auto& item : step->items())
-    if (item.has_again_ms())
-      due_ms = std::min(item.again_ms(), due_ms.value_or(UINT64_MAX));
+  store_.for_each_open_step([&](const workflow_wire::Step& step) {
+    for (const auto& item : step.items())
+      if (item.has_again_ms())
+        due_ms = std::min(item.again_ms(), due_ms.value_or(UINT64_MAX));
+  });
   return due_ms;
 }
 
@@ -150,11 +192,12 @@ void run_progress::handle_exception(const replay_result& replayed) {
 
 void run_progress::apply(replay_result replayed) {
   has_replayed_ = true;
-  const auto calls = calls_after(replayed.effects);
+  record_calls(replayed.effects);
   for (auto& effect : replayed.effects) {
-    if (auto* open = store_.open_step()) {
+    if (auto* open = store_.open_step_at(effect.ticket.step())) {
       auto& item = *open->mutable_items(static_cast<int>(effect.ticket.item()));
       item.clear_again_ms();
+      item.clear_beat_ms();
       item.set_digest(effect.ticket.digest());
     }
     carry_out(std::move(effect));
@@ -162,16 +205,26 @@ void run_progress::apply(replay_result replayed) {
   effects_.reset_limits();  // the run's timer and its last event are no steps
   for (const auto& [number, taken] : replayed.signals)
     store_.erase_signal(number, taken);
+  for (auto& [arrival, outcome] : replayed.responses)
+    responses_.respond(arrival, outcome);
+  std::vector<std::int32_t> cancelled_steps;
   for (auto& step : replayed.steps) {
+    if (step.kind() == workflow_wire::Step::CANCEL && !step.cancelled())
+      cancelled_steps.push_back(step.subjects(0));
     run_.set_cancel_delivered(run_.cancel_delivered() || step.cancelled());
     store_.add_step(std::move(step));
   }
-  if (!calls.keys().empty())
-    store_.write_calls(calls);
   run_.set_note(std::move(replayed.note));
+  if (!replayed.status_type.empty() || !run_.status_type().empty()) {
+    run_.set_status_type(std::move(replayed.status_type));
+    run_.set_status_value(std::move(replayed.status_value));
+  }
   run_.set_retention_ms(replayed.retention_ms);
   ENSURE((store_.open_step() != nullptr) == (replayed.how == replay_result::ending::waits),
          "a run waits without an open step, or ends with one");
+  for (const auto position : cancelled_steps)
+    if (auto* step = store_.open_step_at(static_cast<std::uint32_t>(position)))
+      cancel_step(*step);
   switch (replayed.how) {
   case replay_result::ending::returned:
     return end(workflow_wire::COMPLETED, std::move(replayed.text));
@@ -181,26 +234,34 @@ void run_progress::apply(replay_result replayed) {
     return end(workflow_wire::CANCELLED, std::move(replayed.text));
   case replay_result::ending::restarted:
     run_.set_restarts(run_.restarts() + 1);
+    abandon_open_steps();
+    responses_.reject_received();
     return begin_journal(std::move(replayed.text));
   default:
     return;
   }
 }
 
-workflow_wire::Calls run_progress::calls_after(const std::vector<step_effect>& effects) {
-  if (effects.empty() || effects.back().kind != step_kind::call || level_of(call_) < run_control_level)
-    return {};
-  const auto is_repeated = store_.open_step() != nullptr;
-  auto calls = is_repeated ? store_.read_calls() : workflow_wire::Calls{};
-  if (is_repeated && calls.keys().empty())
-    return {};
-  for (const auto& effect : effects)
-    if (effect.kind == step_kind::call)
-      *(is_repeated ? calls.mutable_keys(static_cast<int>(effect.ticket.item())) : calls.add_keys()) =
-          effect.message.key.value_or("");
-  if (const auto& keyspace = effects.back().message.keyspace)
-    calls.set_keyspace(*keyspace);
-  return calls;
+void run_progress::record_calls(const std::vector<step_effect>& effects) {
+  std::map<std::uint32_t, workflow_wire::Calls> by_step;
+  for (const auto& effect : effects) {
+    if (effect.kind != step_kind::call || level_of(call_) < run_control_level)
+      continue;
+    const auto is_repeated = effect.ticket.step() < run_.steps();
+    const auto [entry, is_first] = by_step.try_emplace(effect.ticket.step());
+    auto& calls = entry->second;
+    if (is_repeated && is_first)
+      calls = store_.read_calls(effect.ticket.step());
+    if (is_repeated && calls.keys().empty())
+      continue;
+    *(is_repeated ? calls.mutable_keys(static_cast<int>(effect.ticket.item())) : calls.add_keys()) =
+        effect.message.key.value_or("");
+    if (const auto& keyspace = effect.message.keyspace)
+      calls.set_keyspace(*keyspace);
+  }
+  for (const auto& [position, calls] : by_step)
+    if (!calls.keys().empty())
+      store_.write_calls(position, calls);
 }
 
 void run_progress::carry_out(step_effect effect) {
@@ -232,6 +293,8 @@ void run_progress::stop(const std::string& reason) {
 }
 
 void run_progress::end(workflow_wire::Status how, std::string text) {
+  abandon_open_steps();
+  responses_.reject_all(how, text);
   run_.set_status(how);
   run_.set_ended_ms(now_ms_);
   run_.clear_reason();
@@ -253,9 +316,13 @@ void run_progress::end(workflow_wire::Status how, std::string text) {
 }
 
 void run_progress::answer_waiter(effect_wire::Letter letter) {
-  const auto ticket = effect_rows::parse<effect_wire::Answer>(letter.body()).ticket();
+  const auto waiting = effect_rows::parse<effect_wire::Answer>(letter.body());
+  const auto& ticket = waiting.ticket();
   if (run_.status() == workflow_wire::COMPLETED)
     set_answer(letter, ticket, effect_wire::Outcome::OK, run_.result());
+  else if (run_.status() == workflow_wire::CANCELLED &&
+           waiting.outcome().kind() == effect_wire::Outcome::CANCELLED)
+    set_answer(letter, ticket, effect_wire::Outcome::CANCELLED, {});
   else if (run_.status() == workflow_wire::FAILED)
     set_answer(letter, ticket, effect_wire::Outcome::REJECTED, run_.reason());
   else
@@ -266,9 +333,8 @@ void run_progress::answer_waiter(effect_wire::Letter letter) {
 }
 
 void run_progress::set_timer() {
-  auto due_ms = replay_due_ms().value_or(UINT64_MAX);
-  if (const auto* step = store_.open_step();
-      step != nullptr && step->due_ms() != 0 && !awaits_retry(run_, *step))
+  auto due_ms = std::min(replay_due_ms().value_or(UINT64_MAX), heartbeat_deadline_ms(store_));
+  if (const auto* step = first_timeout())
     due_ms = std::min(due_ms, step->due_ms());
   if (has_ended(run_))
     due_ms =

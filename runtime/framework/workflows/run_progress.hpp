@@ -5,6 +5,7 @@
 
 #include "runtime/framework/host/command_effects.hpp"
 #include "runtime/framework/workflows/run_replay.hpp"
+#include "runtime/framework/workflows/run_responses.hpp"
 
 namespace quorate {
 
@@ -19,15 +20,14 @@ class run_progress {
 public:
   /// \pre the turn has not changed `store` yet
   run_progress(const workflow_definition& flow, const handler_call& call, command_effects& effects,
-               run_store& store)
-      : flow_(flow), call_(call), effects_(effects), store_(store) {}
+               run_store& store, run_responses& responses)
+      : flow_(flow), call_(call), effects_(effects), store_(store), responses_(responses) {}
 
   /// Replays the run if it can go on, and sets its only timer. With `refused`, it stops the run for that reason instead.
   void advance(const std::optional<std::string>& refused);
   void begin_journal(std::string input);
   void stop(const std::string& reason);
-  /// Ends the open step without its missing outcomes, and tells the runs that it has called.
-  void abandon_step();
+  /// Also abandons the open steps.
   void end(workflow_wire::Status how, std::string text);
   void answer_waiter(effect_wire::Letter letter);
   void cancel_timer();
@@ -38,13 +38,20 @@ public:
 
 private:
   [[nodiscard]] std::uint64_t next_run_id();
-  void end_step_if_due();
+  /// Ends an open step without its missing outcomes, and tells the runs that it has called.
+  void abandon_step(workflow_wire::Step& step);
+  void abandon_open_steps();
+  void tell_called_runs(const workflow_wire::Step& step, bool stays);
+  void cancel_step(workflow_wire::Step& step);
+  /// Returns the open step whose timeout is the earliest, or null.
+  [[nodiscard]] const workflow_wire::Step* first_timeout() const;
+  void end_due_steps();
   /// The time from which a replay would make progress.
   [[nodiscard]] std::optional<std::uint64_t> replay_due_ms();
   void go_on();
   void apply(replay_result replayed);
-  /// Returns what `abandon_step` needs once these effects are sent. Empty if that is nothing new.
-  [[nodiscard]] workflow_wire::Calls calls_after(const std::vector<step_effect>& effects);
+  /// Stores what `tell_called_runs` needs.
+  void record_calls(const std::vector<step_effect>& effects);
   void carry_out(step_effect effect);
   void handle_exception(const replay_result& replayed);
   void set_timer();
@@ -53,6 +60,7 @@ private:
   const handler_call& call_;
   command_effects& effects_;
   run_store& store_;
+  run_responses& responses_;
   workflow_wire::Run& run_ = store_.run();
   std::uint64_t now_ms_ = static_cast<std::uint64_t>(effects_.now_ms());
   bool is_new_ = !store_.exists();

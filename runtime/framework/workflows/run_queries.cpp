@@ -2,6 +2,8 @@
 #include "runtime/framework/workflows/run_queries.hpp"
 
 #include "runtime/framework/effects/effect_tables.hpp"
+#include "runtime/framework/workflows/run_journal.hpp"
+#include "runtime/framework/workflows/run_tasks.hpp"
 
 #include <algorithm>
 
@@ -19,22 +21,28 @@ std::string replay_problem(const replay_result& replayed) {
   return replayed.how == replay_result::ending::stopped ? replayed.text : std::string{};
 }
 
-/// Returns 0 unless the run waits for the first attempt of a task.
-std::uint64_t first_attempt_age_ms(const run_store& stored, std::int64_t now_ms) {
-  const auto* step = stored.open_step();
-  const auto is_first_attempt = [](const workflow_wire::Step::Item& item) {
-    return !item.done() && item.attempt() == 0;
-  };
-  if (step == nullptr || step->kind() != workflow_wire::Step::PERFORM ||
-      std::ranges::none_of(step->items(), is_first_attempt))
-    return 0;
-  return std::max(static_cast<std::uint64_t>(now_ms), step->began_ms()) - step->began_ms();
+void set_open_step(workflow_wire::Report& report, const workflow_wire::Step& step) {
+  auto& open = *report.mutable_open() = step;
+  report.set_open_items(
+      static_cast<std::uint32_t>(std::ranges::count(open.items(), false, &workflow_wire::Step::Item::done)));
+  open.clear_items();
 }
 
-/// An attempt that is due again is published again.
-bool awaits_attempt(const run_store& stored, const effect_wire::Ticket& task) {
-  const auto* item = stored.open_item(task);
-  return item != nullptr && item->attempt() == task.attempt() && !item->has_again_ms();
+void add_journal(workflow_wire::Report& report, const run_store& stored) {
+  const run_journal journal{stored};
+  report.mutable_journal()->set_input(std::string{journal.input()});
+  for (std::uint32_t position = 0; position < stored.run().steps(); ++position)
+    *report.mutable_journal()->add_steps() = journal.state_at(position);
+  stored.for_each_open_step([&](const workflow_wire::Step& step) {
+    for (int item = 0; item < step.items_size(); ++item) {
+      if (!step.items(item).has_progress() || step.items(item).done())
+        continue;
+      auto& progress = *report.add_progress();
+      progress.set_step(stored.position_of(step));
+      progress.set_item(static_cast<std::uint32_t>(item));
+      progress.set_text(stored.read_progress(step, item));
+    }
+  });
 }
 
 class run_lister {
@@ -83,8 +91,14 @@ private:
     if (!stored.exists() ||
         (!wanted_.statuses().empty() && std::ranges::count(wanted_.statuses(), stored.run().status()) == 0))
       return;
-    if (wanted_.task_waited_ms() != 0 && first_attempt_age_ms(stored, now_ms_) < wanted_.task_waited_ms())
-      return;
+    std::optional<workflow_wire::Step> task;
+    if (wanted_.task_waited_ms() != 0) {
+      const auto* oldest = oldest_unserved_task(stored);
+      const auto now_ms = static_cast<std::uint64_t>(now_ms_);
+      if (oldest == nullptr || now_ms - std::min(now_ms, oldest->began_ms()) < wanted_.task_waited_ms())
+        return;
+      task = *oldest;
+    }
     std::string problem;
     auto continues = false;
     if (wanted_.check()) {
@@ -103,6 +117,8 @@ private:
     auto& report = *page_.add_runs() = report_of(key, std::move(stored.run()), now_ms_);
     report.set_problem(std::move(problem));
     report.set_continues(continues);
+    if (task)
+      set_open_step(report, *task);
   }
 
   const workflow_definition& flow_;
@@ -123,14 +139,12 @@ workflow_wire::Report report_of(std::string_view key, workflow_wire::Run run, st
   report.set_now_ms(static_cast<std::uint64_t>(now_ms));
   if (run.id() == 0)
     return report;
-  if (const auto& steps = run.tail().steps(); !steps.empty() && steps.rbegin()->ended_ms() == 0) {
-    auto& open = *report.mutable_open() = *steps.rbegin();
-    report.set_open_items(static_cast<std::uint32_t>(
-        std::ranges::count(open.items(), false, &workflow_wire::Step::Item::done)));
-    open.clear_items();
-  }
+  if (const auto& steps = run.tail().steps(); !steps.empty() && steps.rbegin()->ended_ms() == 0)
+    set_open_step(report, *steps.rbegin());
   report.set_callers(static_cast<std::uint32_t>(run.waiters_size()));
   run.clear_tail();
+  run.clear_started();
+  run.clear_status_value();
   run.clear_waiters();
   run.clear_result();
   // A user who may only write gets a report too. The ID is the seed of the run's random numbers.
@@ -148,11 +162,8 @@ workflow_wire::Report show_stored_run(const workflow_definition& flow, const han
   if (!call.key)
     throw rejection{"A message for a workflow needs the key of its run."};
   const run_store stored{call};
-  if (wanted.has_task()) {
-    workflow_wire::Report report;
-    report.set_task_abandoned(!awaits_attempt(stored, wanted.task()));
-    return report;
-  }
+  if (wanted.has_task())
+    return check_task(stored, wanted.task());
   auto report = report_of(*call.key, stored.run(), effects_of(call).now_ms());
   report.set_event_last(read_effects_head(call.rows).event_last());
   report.set_shard(call.shard);
@@ -161,9 +172,8 @@ workflow_wire::Report show_stored_run(const workflow_definition& flow, const han
   report.mutable_run()->set_result(stored.run().result());
   report.set_input_type(flow.input_type);
   if (wanted.with_steps()) {
-    for (const auto& page : stored.read_pages())
-      report.mutable_journal()->MergeFrom(page);
-    report.mutable_journal()->MergeFrom(stored.run().tail());
+    report.mutable_run()->set_status_value(stored.run().status_value());
+    add_journal(report, stored);
   }
   return report;
 }

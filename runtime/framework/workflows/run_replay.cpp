@@ -5,10 +5,11 @@
 #include "actors/limits.hpp"
 #include "actors/terminate_scope.hpp"
 #include "actors/wording.hpp"
+#include "runtime/framework/workflows/run_journal.hpp"
+#include "runtime/framework/workflows/step_budget.hpp"
 #include "runtime/framework/workflows/step_digest.hpp"
 
 #include <algorithm>
-#include <array>
 #include <cmath>
 #include <csetjmp>
 
@@ -19,7 +20,7 @@ namespace {
 using workflow_wire::Step;
 using ending = replay_result::ending;
 
-static_assert(static_cast<int>(step_kind::call) == Step::CALL &&
+static_assert(static_cast<int>(step_kind::respond) == Step::RESPOND &&
               static_cast<int>(step_kind::ask) == Step::ASK);
 
 /// Leaves the user's function.
@@ -27,7 +28,6 @@ struct flow_interrupt {};
 
 /// A function that has caught so many of them is in a loop.
 constexpr int caught_interrupts_max = 1'000;
-constexpr std::size_t shown_keys_max = 8;
 /// From this level on, an exception that may not leave a function stops the run instead of the process.
 constexpr std::uint32_t noexcept_steps_level = 9;
 
@@ -44,20 +44,30 @@ Step step_for(const step_request& wanted) {
     step.set_target(std::string{wanted.target});
   step.mutable_types()->Assign(wanted.types.begin(), wanted.types.end());
   step.set_count(static_cast<std::uint32_t>(std::min<std::size_t>(wanted.count, UINT32_MAX)));
+  step.set_is_started(wanted.is_started);
+  step.mutable_subjects()->Add(wanted.subjects.begin(), wanted.subjects.end());
   return step;
 }
 
 bool repeats(const step_request& wanted, const Step& recorded) {
   return static_cast<int>(wanted.kind) == recorded.kind() && wanted.target == recorded.target() &&
-         wanted.count == recorded.count() && std::ranges::equal(wanted.types, recorded.types());
+         wanted.count == recorded.count() && std::ranges::equal(wanted.types, recorded.types()) &&
+         wanted.is_started == recorded.is_started() &&
+         std::ranges::equal(wanted.subjects, recorded.subjects());
+}
+
+step_outcome view_of(const effect_wire::Outcome& stored) {
+  using effect_wire::Outcome;
+  return {stored.kind() == Outcome::OK, stored.kind() == Outcome::TIMED_OUT, stored.type(), stored.body(),
+          stored.kind() == Outcome::CANCELLED};
 }
 
 std::vector<step_outcome> outcomes_in(const Step& step) {
   std::vector<step_outcome> outcomes;
   outcomes.reserve(static_cast<std::size_t>(step.outcomes_size()));
-  for (const auto& one : step.outcomes())
-    outcomes.push_back({one.kind() == effect_wire::Outcome::OK, one.kind() == effect_wire::Outcome::TIMED_OUT,
-                        one.type(), one.body()});
+  std::ranges::transform(step.outcomes(), std::back_inserter(outcomes), view_of);
+  if (step.has_signal() && !outcomes.empty())
+    outcomes.front().number = step.signal();
   return outcomes;
 }
 
@@ -66,17 +76,9 @@ public:
   replayer(const workflow_definition& flow, std::string_view key, const run_store& stored,
            std::uint64_t now_ms, replay_purpose purpose)
       : flow_(flow), key_(key), level_(level_of(stored.call())), purpose_(purpose), run_(stored.run()),
-        pages_(stored.read_pages()), signals_(stored.read_signals()), now_ms_(now_ms),
-        reached_ms_(run_.restarted_ms()), caller_(&run_.caller()), random_(run_.id()), items_(run_.items()),
-        cancel_waits_(run_.cancel_requested() && !run_.cancel_delivered()) {
-    recorded_.reserve(run_.steps());
-    for (const auto& page : pages_)
-      for (const auto& step : page.steps())
-        recorded_.push_back(&step);
-    for (const auto& step : run_.tail().steps())
-      recorded_.push_back(&step);
-    ENSURE(recorded_.size() == run_.steps(), "a run miscounts its steps");
-  }
+        journal_(stored), now_ms_(now_ms), reached_ms_(run_.restarted_ms()), caller_(&run_.caller()),
+        random_(run_.id()), budget_(run_, level_),
+        cancel_waits_(run_.cancel_requested() && !run_.cancel_delivered()) {}
 
   [[nodiscard]] replay_result run() && {
     const terminate_scope noexcept_guard{[this] { leave_noexcept_function(); },
@@ -86,7 +88,7 @@ public:
       call_function();
     if (lacks_memory_)
       throw std::bad_alloc{};
-    if (next_ < recorded_.size() && result_.how != ending::waits && result_.how != ending::stopped &&
+    if (next_ < run_.steps() && result_.how != ending::waits && result_.how != ending::stopped &&
         result_.how != ending::thrown) {
       result_.how = ending::stopped;
       result_.text = recorded_text() + ", but this program ends before it.";
@@ -99,19 +101,26 @@ public:
       return std::vector<step_outcome>(wanted.count);  // in a destructor, which must not throw
     if (has_left_)
       leave(result_.how);
-    if (wanted.count == 0)
+    if (!journal_.has_started(wanted.subjects, next_))
+      stop("A started_step is empty, or belongs to another run.");
+    if (wanted.count == 0 || (wanted.kind == step_kind::wait_all && journal_.are_seen(wanted.subjects)))
       return {};
-    if (next_ >= recorded_.size())
+    if (next_ >= run_.steps())
       return outcomes_of(begin(wanted));
-    const auto& step = *recorded_[next_];
+    const auto& step = journal_.state_at(next_);
     if (!repeats(wanted, step))
       stop(recorded_text() + ", but this program does " + describe_step(step_for(wanted)) + " there.");
     if (requires_same_messages_ || (purpose_ == replay_purpose::check && result_.changed_message.empty()))
       compare_messages(wanted, step);
-    if (step.ended_ms() != 0)
-      return outcomes_of(step);
     produce_effects(wanted, step);
-    wait();
+    if (step.ended_ms() == 0 && !step.is_started())
+      wait();
+    return outcomes_of(journal_.entry_at(next_));
+  }
+
+  [[nodiscard]] step_outcome started_outcome(std::int32_t position) const override {
+    return has_left_ ? step_outcome{}
+                     : view_of(journal_.state_at(static_cast<std::size_t>(position)).outcomes(0));
   }
 
   [[nodiscard]] std::vector<step_outcome> interrupted_outcomes() const override {
@@ -137,6 +146,15 @@ public:
     if (!has_left_)
       result_.note = text.substr(0, limits::run_text_bytes_max);
   }
+  void set_status_value(std::string type, std::string encoded) override {
+    // A release may add the call, and must then store what the members of an earlier one do.
+    if (has_left_ || level_ < run_control_level)
+      return;
+    if (encoded.size() > limits::status_value_bytes_max)
+      stop("The value of set_status_value exceeds 16 KiB.");
+    result_.status_type = std::move(type);
+    result_.status_value = std::move(encoded);
+  }
   void set_retention(double time_ms) override {
     if (!has_left_)
       result_.retention_ms = std::clamp<std::uint64_t>(whole_ms(time_ms), 1, timer_delay_max_ms);
@@ -156,7 +174,7 @@ public:
 private:
   void call_function() {
     try {
-      auto result = flow_.run(pages_.empty() ? run_.tail().input() : pages_.front().input(), *this);
+      auto result = flow_.run(journal_.input(), *this);
       if (result.size() > limits::outcome_bytes_max)
         end(ending::stopped, "The workflow's result exceeds 64 KiB.");
       end(ending::returned, std::move(result));
@@ -229,11 +247,11 @@ private:
   [[noreturn]] void stop(std::string why) { leave(ending::stopped, std::move(why)); }
 
   [[nodiscard]] std::string recorded_text() const {
-    return "Step " + std::to_string(next_ + 1) + " was " + describe_step(*recorded_[next_]);
+    return "Step " + std::to_string(next_ + 1) + " was " + describe_step(journal_.state_at(next_));
   }
 
   void compare_messages(const step_request& wanted, const Step& step) {
-    if (!wanted.encode || sends_same_messages(wanted, step))
+    if (!wanted.encode || wanted.kind == step_kind::respond || sends_same_messages(wanted, step))
       return;
     auto text = recorded_text() + ", but this program sends another message there.";
     if (requires_same_messages_)
@@ -271,43 +289,66 @@ private:
   }
 
   std::vector<step_outcome> outcomes_of(const Step& step) {
-    ++next_;
-    if (step.kind() != Step::SEND && step.kind() != Step::PUBLISH)
+    const auto position = next_++;
+    if (can_wait(step))
       reached_ms_ = std::max(reached_ms_, step.ended_ms());
     if (step.has_caller())
       caller_ = &step.caller();
     if (step.cancelled()) {
       interrupted_ = &step;
+      budget_.begin_undoing();
       throw cancelled{run_.cancel_reason()};
     }
     for (const auto& one : step.outcomes())
-      undo_bytes_ += interrupted_ != nullptr ? one.body().size() : 0;
+      budget_.pass_bytes(one.body().size());
+    if (is_wait(step))
+      budget_.pass_bytes(journal_.see_ends(step));
+    if (step.is_started() || is_wait(step))
+      return {{true, false, {}, {}, false, step.is_started() ? position : step.winner()}};
     return outcomes_in(step);
   }
 
-  /// Returns the new step if it has ended at once.
+  /// Returns the new step if the function need not wait for it.
   const Step& begin(const step_request& wanted) {
-    const auto is_over_limit = exceeds_limit(wanted);
-    if (is_over_limit && !(cancel_waits_ && level_ >= run_control_level))
-      stop_at_limit();
-    check(wanted);
+    const auto is_over_limit = budget_.is_exceeded_by(wanted.count);
+    if (is_over_limit && !(cancel_waits_ && level_ >= run_control_level)) {
+      result_.is_at_limit = budget_.can_grow();
+      stop(budget_.limit_text());
+    }
+    if (auto fault = fault_of_step(flow_, wanted, level_, journal_.open_started()); !fault.empty())
+      stop(std::move(fault));
     auto& step = result_.steps.emplace_back(step_for(wanted));
     step.set_began_ms(now_ms_);
     step.set_ended_ms(now_ms_);
+    step.set_is_for_questions(is_wait(step) && journal_.are_questions(wanted.subjects));
     step.set_cancelled(cancel_waits_ && (is_over_limit || is_interruptible(step)));
-    items_ += counted_items(step, level_);
-    if (step.cancelled()) {
-      cancel_waits_ = false;
+    budget_.add(step);
+    cancel_waits_ = cancel_waits_ && !step.cancelled();
+    if (step.cancelled() || ends_at_once(wanted, step))
       return step;
-    }
+    open(wanted, step);
+    if (!step.is_started())
+      wait();
+    journal_.add_started(next_, step);
+    return step;
+  }
+
+  bool ends_at_once(const step_request& wanted, Step& step) {
     if (step.kind() == Step::SEND || step.kind() == Step::PUBLISH) {
       produce_effect(wanted, 0, 0);
       if (level_ >= step_digests_level)
         step.set_digest(step_digest(0, result_.effects.back().ticket.digest()));
-      return step;
+    } else if (step.kind() == Step::RESPOND) {
+      respond(wanted, step);
+    } else if (step.kind() == Step::RECEIVE) {
+      return journal_.take_signal(step, result_.signals);
+    } else if (is_wait(step)) {
+      return journal_.decide(step);
     }
-    if (step.kind() == Step::RECEIVE && take_signal(step))
-      return step;
+    return !step.is_started() && !can_wait(step);
+  }
+
+  void open(const step_request& wanted, Step& step) {
     step.clear_ended_ms();
     if (wanted.timeout_ms)
       step.set_due_ms(std::max(now_ms_, (wanted.is_absolute ? 0 : now_ms_) + whole_ms(*wanted.timeout_ms)));
@@ -318,53 +359,39 @@ private:
       step.set_result_type(wanted.result_type);
     step.set_attempts_max(wanted.attempts_max);
     step.set_pause_ms(whole_ms(wanted.pause_ms));
-    for (std::size_t item = 0; item < wanted.count; ++item) {
+    step.set_heartbeat_ms(std::min(whole_ms(wanted.heartbeat_ms.value_or(0)), timer_delay_max_ms));
+    for (std::size_t item = 0; item < wanted.count && !is_wait(step); ++item) {
       if (wanted.encode)
         produce_effect(wanted, item, 0);
       step.add_items()->set_digest(wanted.encode ? result_.effects.back().ticket.digest() : 0);
       if (step.kind() == Step::CALL && item < shown_keys_max)
         step.add_keys(shortened(result_.effects.back().message.key.value_or("")));
     }
-    wait();
   }
 
-  /// A run that a cancellation has interrupted gets further room to undo its work.
-  [[nodiscard]] bool is_undoing() const { return interrupted_ != nullptr && level_ >= run_control_level; }
-
-  [[nodiscard]] bool exceeds_limit(const step_request& wanted) const {
-    if (is_undoing())
-      return wanted.count > limits::cancelled_run_steps_max - items_ || undo_bytes_ > limits::run_bytes_max;
-    return wanted.count > limits::run_steps_max - items_ || run_.bytes() > limits::run_bytes_max;
+  /// A signal that was plain when it came has no sender that waits.
+  void respond(const step_request& wanted, Step& step) {
+    effect_wire::Outcome response;
+    response.set_kind(wanted.rejects ? effect_wire::Outcome::REJECTED : effect_wire::Outcome::OK);
+    response.set_body(encode(wanted, 0).body);
+    if (wanted.rejects)
+      response.set_body(response.body().substr(0, limits::run_text_bytes_max));
+    if (response.body().size() > limits::signal_response_bytes_max)
+      stop("The response to a signal exceeds 63 KiB.");
+    if (!wanted.signal)
+      return;
+    step.set_signal(*wanted.signal);
+    result_.responses.emplace_back(*wanted.signal, std::move(response));
   }
 
-  [[noreturn]] void stop_at_limit() {
-    if (is_undoing())
-      stop("A cancelled run may have 2,000 steps, and 1 MiB of results after its cancellation.");
-    result_.is_at_limit = level_ >= run_control_level;
-    stop("A run may have 1,000 steps, and 1 MiB of input and results. Call restart_with before this step.");
-  }
-
-  void check(const step_request& wanted) {
-    if (wanted.cancels_abandoned && level_ < run_control_level)
-      stop("call_options::cancel_abandoned needs feature level 9; upgrade all nodes and raise the level.");
-    if (wanted.kind == step_kind::perform && wanted.attempts_max == 0)
-      stop("task_options::attempts_max must be at least 1.");
-    for (const auto& type : wanted.types)
-      if (wanted.kind == step_kind::receive && std::ranges::count(flow_.signal_types, type) == 0)
-        stop("The workflow receives " + type + ", which its class does not list in `signals`.");
-  }
-
-  bool take_signal(Step& step) {
-    const auto found = std::ranges::find_if(
-        signals_, [&](const auto& one) { return std::ranges::count(step.types(), one.second.type()) > 0; });
-    if (found == signals_.end())
-      return false;
-    auto& outcome = *step.add_outcomes();
-    outcome.set_type(found->second.type());
-    outcome.set_body(found->second.body());
-    *step.mutable_caller() = found->second.caller();
-    result_.signals.insert(signals_.extract(found));
-    return true;
+  outgoing_message encode(const step_request& wanted, std::size_t item) {
+    try {
+      return wanted.encode(item);
+    } catch (...) {
+      // A replay does not encode, so the function must not see this exception.
+      end_with_exception();
+    }
+    leave(result_.how);
   }
 
   void produce_effects(const step_request& wanted, const Step& open) {
@@ -377,14 +404,7 @@ private:
 
   void produce_effect(const step_request& wanted, std::size_t item, std::uint32_t attempt) {
     auto& effect = result_.effects.emplace_back();
-    try {
-      effect.message = wanted.encode(item);
-    } catch (...) {
-      // A replay does not encode, so the function must not see this exception.
-      end_with_exception();
-    }
-    if (has_left_)
-      leave(result_.how);
+    effect.message = encode(wanted, item);
     effect.message.actor = {};
     effect.kind = wanted.kind;
     effect.target = wanted.target;
@@ -401,19 +421,16 @@ private:
   std::uint32_t level_;
   replay_purpose purpose_;
   const workflow_wire::Run& run_;
-  std::vector<workflow_wire::Page> pages_;
-  std::map<std::uint64_t, workflow_wire::Signal> signals_;
-  std::vector<const Step*> recorded_;
+  run_journal journal_;
   std::uint64_t now_ms_;
 
   std::size_t next_ = 0;      ///< the number of steps that the function has passed
   std::uint64_t reached_ms_;  ///< when the last of them that can wait has ended
   const workflow_wire::Caller* caller_;
   prng random_;
-  std::size_t items_;
+  step_budget budget_;
   bool cancel_waits_;
   const Step* interrupted_ = nullptr;  ///< has thrown `cancelled`
-  std::uint64_t undo_bytes_ = 0;       ///< of the outcomes after that
   bool requires_same_messages_ = false;
 
   replay_result result_;
@@ -430,25 +447,6 @@ replay_result replay_run(const workflow_definition& flow, std::string_view key, 
                          std::uint64_t now_ms, replay_purpose purpose) {
   ENSURE(stored.exists() && !has_ended(stored.run()), "only an unfinished run can be replayed");
   return replayer{flow, key, stored, now_ms, purpose}.run();
-}
-
-bool is_interruptible(const Step& step) {
-  return step.kind() != Step::ASK && step.kind() != Step::SEND && step.kind() != Step::PUBLISH;
-}
-
-std::string describe_step(const Step& step) {
-  constexpr std::array<std::string_view, Step::Kind_ARRAYSIZE> names{"ask",  "receive", "perform", "sleep",
-                                                                     "send", "publish", "call"};
-  std::string text{names.at(static_cast<std::size_t>(step.kind()))};
-  if (!step.target().empty())
-    text += ' ' + quorate::quoted(step.target().substr(0, limits::actor_name_bytes_max));
-  for (const auto* separator = " "; const auto& type : step.types())
-    text.append(std::exchange(separator, " or ")).append(type);
-  if (step.count() != 1)
-    text += " (" + std::to_string(step.count()) + " times)";
-  for (const auto* separator = " for "; const auto& key : step.keys())
-    text.append(std::exchange(separator, ", ")).append('"' + key + '"');
-  return step.keys().empty() || step.count() <= shown_keys_max ? text : text + ", ...";
 }
 
 }  // namespace quorate

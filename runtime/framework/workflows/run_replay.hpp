@@ -4,6 +4,7 @@
 #pragma once
 
 #include "runtime/framework/workflows/run_store.hpp"
+#include "runtime/framework/workflows/step_kinds.hpp"
 #include "runtime/framework/workflows/workflow_definition.hpp"
 
 #include <deque>
@@ -32,10 +33,14 @@ struct replay_result {
       text;  ///< the result, the next input or the reason. That of an exception may differ between builds.
   std::exception_ptr exception;
   bool is_at_limit = false;  ///< it has stopped there, and a cancellation would give it more room
-  std::deque<workflow_wire::Step> steps;  ///< new ones; the last is open if the run waits
-  std::vector<step_effect> effects;       ///< of these, or the due items of the step that was open
-  std::map<std::uint64_t, workflow_wire::Signal> signals;  ///< that the new steps have taken
+  std::deque<workflow_wire::Step>
+      steps;  ///< new ones; besides the started ones, the last is open if the run waits
+  std::vector<step_effect> effects;  ///< of these, or the due items of the steps that were open
+  std::map<std::uint64_t, workflow_wire::Signal> signals;                 ///< that the new steps have taken
+  std::vector<std::pair<std::uint64_t, effect_wire::Outcome>> responses;  ///< by the arrival of their signals
   std::string note;
+  std::string status_type;
+  std::string status_value;
   std::uint64_t retention_ms = 0;  ///< 0: the default
   std::string
       changed_message;  ///< names the first recorded step that now sends something else, if they were compared
@@ -49,11 +54,5 @@ enum class replay_purpose : bool { turn, check };
 /// Invariant: the run goes on only if the function has repeated every recorded step.
 [[nodiscard]] replay_result replay_run(const workflow_definition& flow, std::string_view key,
                                        const run_store& stored, std::uint64_t now_ms, replay_purpose purpose);
-
-/// Whether a cancellation ends such a step. It waits for a question, whose effect the run must know in order to undo it.
-[[nodiscard]] bool is_interruptible(const workflow_wire::Step& step);
-
-/// Returns a text such as `ask "stock" Take`.
-[[nodiscard]] std::string describe_step(const workflow_wire::Step& step);
 
 }  // namespace quorate

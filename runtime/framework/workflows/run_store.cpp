@@ -3,6 +3,7 @@
 
 #include "runtime/framework/effects/effect_rows.hpp"
 #include "runtime/framework/workflows/step_digest.hpp"
+#include "runtime/framework/workflows/step_kinds.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -18,8 +19,16 @@ std::string number_key(std::int64_t number) {
   return ordered_key(static_cast<std::uint64_t>(number));
 }
 
-bool has_messages(const workflow_wire::Step& step) {
-  return step.kind() != workflow_wire::Step::RECEIVE && step.kind() != workflow_wire::Step::SLEEP;
+/// Returns what the journal has in place of a started step.
+workflow_wire::Step entry_of(const workflow_wire::Step& started) {
+  workflow_wire::Step entry;
+  entry.set_kind(started.kind());
+  entry.set_target(started.target());
+  *entry.mutable_types() = started.types();
+  entry.set_count(started.count());
+  entry.set_is_started(true);
+  entry.set_ended_ms(started.began_ms());
+  return entry;
 }
 
 void update_index(detail::collection (*index)(const handler_call&), const handler_call& call, bool was_listed,
@@ -63,10 +72,26 @@ workflow_wire::Step* run_store::open_step() {
                                                      : &*run_.mutable_tail()->mutable_steps()->rbegin();
 }
 
+const workflow_wire::Step* run_store::open_step_at(std::uint32_t position) const {
+  const auto found = std::ranges::lower_bound(run_.started(), position, {}, &workflow_wire::Step::position);
+  if (found != run_.started().end() && found->position() == position)
+    return &*found;
+  return position == run_.steps() - 1 ? open_step() : nullptr;
+}
+
+workflow_wire::Step* run_store::open_step_at(std::uint32_t position) {
+  // NOLINTNEXTLINE(cppcoreguidelines-pro-type-const-cast): it is a part of `run_`
+  return const_cast<workflow_wire::Step*>(std::as_const(*this).open_step_at(position));
+}
+
+std::uint32_t run_store::position_of(const workflow_wire::Step& open) const {
+  return open.is_started() ? open.position() : run_.steps() - 1;
+}
+
 const workflow_wire::Step::Item* run_store::open_item(const effect_wire::Ticket& ticket) const {
-  const auto* step = open_step();
-  if (step == nullptr || ticket.run() != run_.id() || ticket.step() != run_.steps() - 1 ||
-      ticket.item() >= step->count())
+  const auto* step = open_step_at(ticket.step());
+  if (step == nullptr || ticket.run() != run_.id() ||
+      ticket.item() >= static_cast<std::uint32_t>(step->items_size()))
     return nullptr;
   const auto& item = step->items(static_cast<int>(ticket.item()));
   return item.done() || ticket.digest() != item.digest() ? nullptr : &item;
@@ -92,7 +117,7 @@ std::map<std::uint64_t, workflow_wire::Signal> run_store::read_signals() const {
 }
 
 void run_store::begin_journal(std::string input) {
-  ENSURE(open_step() == nullptr, "a journal is replaced while a step is open");
+  ENSURE(open_step() == nullptr && run_.started().empty(), "a journal is replaced while a step is open");
   for (std::uint32_t number = 0; number < run_.pages(); ++number)
     map_named("pages").erase(number_key(number));
   run_.set_bytes(input.size());
@@ -111,31 +136,40 @@ void run_store::add_step(workflow_wire::Step step) {
          "a run has more steps than its limit");
   for (const auto& outcome : step.outcomes())
     run_.set_bytes(run_.bytes() + outcome.body().size());
-  *run_.mutable_tail()->add_steps() = std::move(step);
-}
-
-void run_store::add_outcome(int item, effect_wire::Outcome outcome, std::uint64_t now_ms) {
-  auto* step = open_step();
-  ENSURE(step != nullptr && item < step->items_size() && !step->items(item).done(),
-         "an outcome is recorded twice, or for no step");
-  run_.set_bytes(run_.bytes() + outcome.body().size());
-  if (std::ranges::count(step->items(), false, &workflow_wire::Step::Item::done) > 1) {
-    map_named("outcomes").put(number_key(item), outcome.SerializeAsString());
-    step->mutable_items(item)->set_done(true);
-    step->mutable_items(item)->clear_again_ms();
+  run_.set_bytes(run_.bytes() + sizeof(std::uint16_t) * static_cast<std::size_t>(step.subjects_size()));
+  if (!step.is_started() || step.cancelled()) {
+    *run_.mutable_tail()->add_steps() = std::move(step);
     return;
   }
-  end_step(now_ms);
-  *step->mutable_outcomes(item) = std::move(outcome);
+  *run_.mutable_tail()->add_steps() = entry_of(step);
+  step.set_position(run_.steps() - 1);
+  *run_.add_started() = std::move(step);
 }
 
-void run_store::end_step(std::uint64_t now_ms) {
-  auto* step = open_step();
-  ENSURE(step != nullptr && now_ms != 0, "no step is open, or it ends without a time");
-  for (int item = 0; item < step->items_size(); ++item) {
-    auto& outcome = *step->add_outcomes();
+void run_store::add_outcome(workflow_wire::Step& step, int item, effect_wire::Outcome outcome,
+                            std::uint64_t now_ms) {
+  ENSURE(item < step.items_size() && !step.items(item).done(),
+         "an outcome is recorded twice, or for no step");
+  run_.set_bytes(run_.bytes() + outcome.body().size());
+  if (std::ranges::count(step.items(), false, &workflow_wire::Step::Item::done) > 1) {
+    map_named("outcomes").put(number_key(item), outcome.SerializeAsString());
+    step.mutable_items(item)->set_done(true);
+    step.mutable_items(item)->clear_again_ms();
+    step.mutable_items(item)->clear_beat_ms();
+    return;
+  }
+  end_step(step, now_ms);
+  *step.mutable_outcomes(item) = std::move(outcome);
+}
+
+void run_store::end_step(workflow_wire::Step& step, std::uint64_t now_ms) {
+  ENSURE(step.ended_ms() == 0 && now_ms != 0, "a step ends twice, or without a time");
+  for (int item = 0; item < step.items_size(); ++item) {
+    auto& outcome = *step.add_outcomes();
     outcome.set_kind(effect_wire::Outcome::TIMED_OUT);
-    if (!step->items(item).done())
+    if (step.items(item).has_progress())
+      map_named("progress").erase(progress_key(step, item));
+    if (!step.items(item).done())
       continue;
     const auto rows = map_named("outcomes");
     const auto row = rows.get(number_key(item));
@@ -143,30 +177,77 @@ void run_store::end_step(std::uint64_t now_ms) {
     outcome = effect_rows::parse<effect_wire::Outcome>(*row);
     rows.erase(number_key(item));
   }
-  if (has_messages(*step) && level_of(call_) >= step_digests_level)
-    for (const auto& item : step->items())
-      step->set_digest(step_digest(step->digest(), item.digest()));
-  if (step->kind() == workflow_wire::Step::CALL && level_of(call_) >= run_control_level)
-    map_named("calls").erase(number_key(run_.steps() - 1));
-  step->clear_items();
-  step->set_ended_ms(now_ms);
+  if (has_messages(step) && level_of(call_) >= step_digests_level)
+    for (const auto& item : step.items())
+      step.set_digest(step_digest(step.digest(), item.digest()));
+  if (step.kind() == workflow_wire::Step::CALL && level_of(call_) >= run_control_level)
+    map_named("calls").erase(number_key(position_of(step)));
+  step.clear_items();
+  step.set_ended_ms(now_ms);
+  if (!step.is_started())
+    return;
+  step.set_arrival(next_arrival());
+  auto& started = *run_.mutable_started();
+  const auto index =
+      std::find(started.pointer_begin(), started.pointer_end(), &step) - started.pointer_begin();
+  workflow_wire::Step* owned = nullptr;
+  started.ExtractSubrange(static_cast<int>(index), 1, &owned);
+  run_.mutable_tail()->mutable_ended()->AddAllocated(owned);
+  end_wait_for(step.position(), now_ms);
 }
 
-workflow_wire::Calls run_store::read_calls() const {
-  return effect_rows::parse<workflow_wire::Calls>(
-      map_named("calls").get(number_key(run_.steps() - 1)).value_or(""));
+void run_store::end_wait_for(std::uint32_t position, std::uint64_t now_ms) {
+  auto* wait = open_step();
+  if (wait == nullptr)
+    return;
+  const auto& subjects = wait->subjects();
+  const auto found = std::ranges::find(subjects, static_cast<std::int32_t>(position));
+  const auto is_open = [&](std::int32_t other) {
+    return open_step_at(static_cast<std::uint32_t>(other)) != nullptr;
+  };
+  if (found == subjects.end() ||
+      (wait->kind() == workflow_wire::Step::WAIT_ALL && std::ranges::any_of(subjects, is_open)))
+    return;
+  wait->set_winner(static_cast<std::uint32_t>(found - subjects.begin()));
+  wait->set_ended_ms(now_ms);
 }
 
-void run_store::write_calls(const workflow_wire::Calls& calls) {
-  ENSURE(open_step() != nullptr, "a run records calls without an open step");
-  map_named("calls").put(number_key(run_.steps() - 1), calls.SerializeAsString());
+workflow_wire::Calls run_store::read_calls(std::uint32_t position) const {
+  return effect_rows::parse<workflow_wire::Calls>(map_named("calls").get(number_key(position)).value_or(""));
 }
 
-void run_store::add_signal(const workflow_wire::Signal& signal) {
-  map_named("signals").put(ordered_key(run_.signal_next()), signal.SerializeAsString());
-  run_.set_signal_next(run_.signal_next() + 1);
+void run_store::write_calls(std::uint32_t position, const workflow_wire::Calls& calls) {
+  map_named("calls").put(number_key(position), calls.SerializeAsString());
+}
+
+std::string run_store::progress_key(const workflow_wire::Step& step, int item) const {
+  return number_key(position_of(step)) + number_key(item);
+}
+
+std::string run_store::read_progress(const workflow_wire::Step& step, int item) const {
+  return step.items(item).has_progress() ? map_named("progress").get(progress_key(step, item)).value_or("")
+                                         : "";
+}
+
+void run_store::write_progress(workflow_wire::Step& step, int item, std::string progress) {
+  step.mutable_items(item)->set_has_progress(true);
+  map_named("progress").put(progress_key(step, item), std::move(progress));
+}
+
+std::uint64_t run_store::next_arrival() {
+  run_.set_arrivals(run_.arrivals() + 1);
+  return run_.arrivals() - 1;
+}
+
+void run_store::add_signal(std::uint64_t arrival, const workflow_wire::Signal& signal, std::uint64_t now_ms) {
+  map_named("signals").put(ordered_key(arrival), signal.SerializeAsString());
   run_.set_signals(run_.signals() + 1);
   run_.set_signal_bytes(run_.signal_bytes() + signal.body().size());
+  auto* wait = open_step();
+  if (const auto winner = wait != nullptr ? subject_of_signal(*wait, signal.type()) : std::nullopt) {
+    wait->set_winner(*winner);
+    wait->set_ended_ms(now_ms);
+  }
 }
 
 void run_store::erase_signal(std::uint64_t number, const workflow_wire::Signal& signal) {
@@ -189,8 +270,10 @@ void run_store::turn_page() {
 void run_store::save() {
   ENSURE(exists(), "a run without an ID is saved");
   const auto* open = open_step();
-  const auto awaits_task =
-      open != nullptr && open->kind() == workflow_wire::Step::PERFORM && level_of(call_) >= run_control_level;
+  auto awaits_task = false;
+  if (level_of(call_) >= run_control_level)
+    for_each_open_step(
+        [&](const auto& step) { awaits_task = awaits_task || step.kind() == workflow_wire::Step::PERFORM; });
   update_index(task_index, call_, run_.awaits_task(), awaits_task);
   run_.set_awaits_task(awaits_task);
   if (run_.tail().ByteSizeLong() > tail_bytes_max + (open != nullptr ? open->ByteSizeLong() : 0))

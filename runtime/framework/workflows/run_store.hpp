@@ -26,10 +26,22 @@ public:
   [[nodiscard]] workflow_wire::Run& run() { return run_; }
   [[nodiscard]] const workflow_wire::Run& run() const { return run_; }
   [[nodiscard]] const handler_call& call() const { return call_; }
-  /// Returns null if no step is open.
+  /// Returns the step in which the function waits, or null.
   [[nodiscard]] workflow_wire::Step* open_step();
   [[nodiscard]] const workflow_wire::Step* open_step() const;
-  /// Returns the item of the open step that the ticket names, whatever its attempt is. Null if it has none without an outcome.
+  /// Returns that step or a started one. Null unless it is open.
+  [[nodiscard]] workflow_wire::Step* open_step_at(std::uint32_t position);
+  [[nodiscard]] const workflow_wire::Step* open_step_at(std::uint32_t position) const;
+  [[nodiscard]] std::uint32_t position_of(const workflow_wire::Step& open) const;
+  /// Calls `visit` with each open step, which it must not end.
+  template <class Visit>
+  void for_each_open_step(const Visit& visit) const {
+    for (const auto& step : run_.started())
+      visit(step);
+    if (const auto* step = open_step())
+      visit(*step);
+  }
+  /// Returns the item of an open step that the ticket names, whatever its attempt is. Null if it has none without an outcome.
   [[nodiscard]] const workflow_wire::Step::Item* open_item(const effect_wire::Ticket& ticket) const;
   /// The pages before the run's tail.
   [[nodiscard]] std::vector<workflow_wire::Page> read_pages() const;
@@ -38,16 +50,21 @@ public:
 
   /// Replaces the journal with one that has only this input. \pre no step is open
   void begin_journal(std::string input);
-  /// \pre no step is open
+  /// \pre the function waits in no step
   void add_step(workflow_wire::Step step);
-  /// Records the outcome of one item of the open step, and ends the step if that was the last.
-  void add_outcome(int item, effect_wire::Outcome outcome, std::uint64_t now_ms);
-  /// Ends the open step. Items without an outcome have timed out.
-  void end_step(std::uint64_t now_ms);
-  /// The runs that the open step calls. Empty if it has begun below `run_control_level`.
-  [[nodiscard]] workflow_wire::Calls read_calls() const;
-  void write_calls(const workflow_wire::Calls& calls);
-  void add_signal(const workflow_wire::Signal& signal);
+  /// Records the outcome of one item of an open step, and ends the step if that was the last.
+  void add_outcome(workflow_wire::Step& step, int item, effect_wire::Outcome outcome, std::uint64_t now_ms);
+  /// Ends an open step, and the wait for it. Items without an outcome have timed out. `step` stays valid.
+  void end_step(workflow_wire::Step& step, std::uint64_t now_ms);
+  /// The runs that an open step calls. Empty if it has begun below `run_control_level`.
+  [[nodiscard]] workflow_wire::Calls read_calls(std::uint32_t position) const;
+  void write_calls(std::uint32_t position, const workflow_wire::Calls& calls);
+  /// The last progress of an open task, or an empty text.
+  [[nodiscard]] std::string read_progress(const workflow_wire::Step& step, int item) const;
+  void write_progress(workflow_wire::Step& step, int item, std::string progress);
+  [[nodiscard]] std::uint64_t next_arrival();
+  /// Also ends a wait for it.
+  void add_signal(std::uint64_t arrival, const workflow_wire::Signal& signal, std::uint64_t now_ms);
   void erase_signal(std::uint64_t number, const workflow_wire::Signal& signal);
 
   void save();
@@ -57,8 +74,12 @@ public:
   /// Those of the runs that wait for a task.
   [[nodiscard]] static detail::collection task_index(const handler_call& call);
 
-private:
+  /// One of the run's own maps.
   [[nodiscard]] detail::collection map_named(std::string_view name) const;
+
+private:
+  [[nodiscard]] std::string progress_key(const workflow_wire::Step& step, int item) const;
+  void end_wait_for(std::uint32_t position, std::uint64_t now_ms);
   void turn_page();
 
   const handler_call& call_;

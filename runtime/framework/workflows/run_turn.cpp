@@ -3,6 +3,8 @@
 
 #include "actors/limits.hpp"
 #include "actors/wording.hpp"
+#include "runtime/framework/replicated/actor_features.hpp"
+#include "runtime/framework/workflows/run_tasks.hpp"
 
 #include <algorithm>
 
@@ -11,9 +13,6 @@ namespace quorate {
 namespace {
 
 using effect_wire::Outcome;
-
-/// The pause between a task's attempts doubles up to this.
-constexpr std::uint64_t task_pause_max_ms = 300'000;
 
 workflow_wire::Caller stored_caller(const caller_info& caller) {
   workflow_wire::Caller stored;
@@ -34,48 +33,34 @@ bool replaces(const effect_wire::Letter& waiter, const effect_wire::Letter& earl
   return now.run() != then.run() || now.step() != then.step() || now.item() == then.item();
 }
 
-/// Keeps only what a step may record of a worker's report.
-Outcome checked_task_outcome(const Outcome& given, const workflow_wire::Step& step) {
-  const auto named = [](const std::string& type) { return type.empty() ? "void" : type; };
-  Outcome outcome;
-  outcome.set_kind(given.kind() == Outcome::REJECTED ? Outcome::REJECTED : Outcome::FAILED);
-  if (given.kind() != Outcome::OK) {
-    outcome.set_body(given.body().substr(0, limits::run_text_bytes_max));
-  } else if (given.type() != step.result_type()) {
-    outcome.set_body("The worker's result is " +
-                     named(given.type().substr(0, limits::message_name_bytes_max)) + ", but the step needs " +
-                     named(step.result_type()) + ".");
-  } else if (given.body().size() > limits::outcome_bytes_max) {
-    outcome.set_body("The worker's result exceeds 64 KiB.");
-  } else {
-    outcome.set_kind(Outcome::OK);
-    outcome.set_body(given.body());
-  }
-  return outcome;
-}
-
 }  // namespace
 
 run_turn::run_turn(const workflow_definition& flow, const handler_call& call, command_effects& effects)
-    : call_(call), effects_(effects), store_(call), run_(store_.run()),
-      now_ms_(static_cast<std::uint64_t>(effects.now_ms())), progress_(flow, call, effects, store_) {}
+    : flow_(flow), call_(call), effects_(effects), store_(call), run_(store_.run()),
+      now_ms_(static_cast<std::uint64_t>(effects.now_ms())), responses_(effects, store_),
+      progress_(flow, call, effects, store_, responses_) {}
 
 workflow_wire::Run run_turn::execute(const workflow_definition& flow, const handler_call& call,
-                                     const std::function<bool(run_turn&)>& record) {
+                                     const std::function<bool(run_turn&)>& record, std::string* response) {
   auto* effects = dynamic_cast<command_effects*>(call.effects);
   if (effects == nullptr)
     throw std::logic_error{"a workflow runs only in a cluster; use quorate::test_cluster"};
   effects->require_workflows();
   if (!call.key)
     throw rejection{"A message for a workflow needs the key of its run."};
+  if (flow.needs_admin)
+    effects->require_admin("A command for " + quoted(call.actor));
   std::optional<std::string> refused;  // why an effect of the replay has failed
   for (;; effects->undo()) {
     run_turn turn{flow, call, *effects};
-    if (!record(turn))
-      return std::move(turn.run_);
+    const auto has_changed = record(turn);
     try {
-      turn.progress_.advance(refused);
-      turn.store_.save();
+      if (has_changed) {
+        turn.progress_.advance(refused);
+        turn.store_.save();
+      }
+      if (response != nullptr)
+        *response = turn.responses_.result();
       return std::move(turn.run_);
     } catch (const rejection& e) {
       if (!turn.progress_.has_replayed())
@@ -91,14 +76,17 @@ void run_turn::require_run() const {
     throw rejection{"The workflow " + quoted(call_.actor) + " has no run with this key."};
 }
 
+void run_turn::begin_run(std::string_view input) {
+  if (input.size() > limits::run_bytes_max)
+    throw rejection{"The input of a workflow may have 1 MiB."};
+  run_.set_started_ms(now_ms_);
+  *run_.mutable_caller() = stored_caller(effects_.caller());
+  progress_.begin_journal(std::string{input});
+}
+
 bool run_turn::start() {
-  if (is_new()) {
-    if (call_.message.size() > limits::run_bytes_max)
-      throw rejection{"The input of a workflow may have 1 MiB."};
-    run_.set_started_ms(now_ms_);
-    *run_.mutable_caller() = stored_caller(effects_.caller());
-    progress_.begin_journal(std::string{call_.message});
-  }
+  if (is_new())
+    begin_run(call_.message);
   auto waiter = effects_.defer_answer();
   if (!waiter)
     return is_new();
@@ -118,8 +106,36 @@ bool run_turn::start() {
   return true;
 }
 
+void run_turn::start_for_signal() {
+  const auto* envelope = effects_.envelope();
+  if (envelope == nullptr || envelope->start_name.empty())
+    return;
+  // The grants were checked for this name and this key.
+  if (envelope->start_name != flow_.input_type ||
+      actor_features::version_of(call_.rows, actor_features::command(call_.actor, flow_.input_type)) == 0)
+    throw effect_refused{errc::invalid_command, "A client cannot start the workflow " + quoted(call_.actor) +
+                                                    " with the message " + quoted(envelope->start_name) +
+                                                    "."};
+  if (flow_.key_of_input(envelope->start) != call_.key)
+    throw effect_refused{errc::invalid_command,
+                         "The input is malformed, or has another key than the signal."};
+  if (is_new())
+    begin_run(envelope->start);
+}
+
 bool run_turn::signal(const std::string& type) {
+  const auto is_awaited = flow_.response_types.contains(type);
+  if (is_awaited && level_of(call_) < run_control_level)
+    throw effect_refused{
+        errc::not_spoken,
+        "A signal with a response needs feature level 9; upgrade all nodes and raise the level."};
+  if (!is_awaited && effects_.envelope() != nullptr && effects_.envelope()->signal_id)
+    throw effect_refused{errc::invalid_command,
+                         "The signal " + quoted(type) + " has no response in this cluster's program."};
+  start_for_signal();
   require_run();
+  if (is_awaited && responses_.is_retry(type))
+    return false;
   if (has_ended(run_))
     throw rejection{"The run has ended, and takes no more signals."};
   if (call_.message.size() > limits::outcome_bytes_max)
@@ -131,7 +147,11 @@ bool run_turn::signal(const std::string& type) {
     received.set_type(type);
     received.set_body(std::string{call_.message});
     *step->mutable_caller() = stored_caller(effects_.caller());
-    store_.add_outcome(0, std::move(received), now_ms_);
+    if (is_awaited) {
+      step->set_signal(store_.next_arrival());
+      responses_.open(step->signal(), type);
+    }
+    store_.add_outcome(*step, 0, std::move(received), now_ms_);
     return true;
   }
   if (run_.signals() >= limits::run_signals_max ||
@@ -141,55 +161,47 @@ bool run_turn::signal(const std::string& type) {
   early.set_type(type);
   early.set_body(std::string{call_.message});
   *early.mutable_caller() = stored_caller(effects_.caller());
-  store_.add_signal(early);
+  early.set_is_awaited(is_awaited);
+  const auto arrival = store_.next_arrival();
+  if (is_awaited)
+    responses_.open(arrival, type);
+  store_.add_signal(arrival, early, now_ms_);
   return true;
 }
 
 bool run_turn::answer(const effect_wire::Answer& given, bool from_worker) {
   const auto& ticket = given.ticket();
-  const auto* state = store_.open_item(ticket);
-  if (state == nullptr)
+  if (store_.open_item(ticket) == nullptr)
     return false;
-  auto* step = store_.open_step();
+  auto& step = *store_.open_step_at(ticket.step());
   const auto item = static_cast<int>(ticket.item());
-  const auto is_task = step->kind() == workflow_wire::Step::PERFORM;
+  const auto is_task = step.kind() == workflow_wire::Step::PERFORM;
   const auto is_question =
-      step->kind() == workflow_wire::Step::ASK || step->kind() == workflow_wire::Step::CALL;
+      step.kind() == workflow_wire::Step::ASK || step.kind() == workflow_wire::Step::CALL;
   const auto has_failed = given.outcome().kind() == Outcome::FAILED;
   if (!(is_task ? from_worker || has_failed : is_question && !from_worker))
     return false;
   // The worker's cursor, which would free the events, waits for this command.
   effects_.allow_overflow();
-  auto outcome = is_task ? checked_task_outcome(given.outcome(), *step) : given.outcome();
-  if (outcome.kind() == Outcome::FAILED) {
-    // A worker may report one attempt twice.
-    if (ticket.attempt() != state->attempt() || state->has_again_ms())
-      return false;
-    if (!count_failure(*step, item, outcome.body()))
-      return true;
+  auto outcome = is_task ? checked_task_outcome(given.outcome(), step) : given.outcome();
+  if (outcome.kind() != Outcome::FAILED) {
+    store_.add_outcome(step, item, std::move(outcome), now_ms_);
+    return true;
   }
-  store_.add_outcome(item, std::move(outcome), now_ms_);
+  // A worker may report one attempt twice.
+  if (!awaits_attempt(store_, ticket))
+    return false;
+  fail_attempt(store_, step, item, outcome.body(), now_ms_);
+  // The target has undone its writes, so a retry asks again.
+  if (is_question)
+    progress_.stop("Step " + std::to_string(ticket.step() + 1) + ", " + describe_step(step) +
+                   ", has failed: " + outcome.body());
   return true;
 }
 
-bool run_turn::count_failure(workflow_wire::Step& step, int item, const std::string& reason) {
-  auto& state = *step.mutable_items(item);
-  step.set_last_failure(reason.substr(0, limits::run_text_bytes_max));
-  state.set_attempt(state.attempt() + 1);
-  if (step.kind() != workflow_wire::Step::PERFORM) {
-    // The target has undone its writes, so a retry asks again.
-    state.set_again_ms(now_ms_);
-    progress_.stop("Step " + std::to_string(run_.steps()) + ", " + describe_step(step) +
-                   ", has failed: " + reason);
-    return false;
-  }
-  if (state.attempt() >= step.attempts_max())
-    return true;
-  auto pause_ms = step.pause_ms();
-  if (pause_ms < task_pause_max_ms)
-    pause_ms = std::min(pause_ms << std::min(state.attempt() - 1, 20U), task_pause_max_ms);
-  state.set_again_ms(now_ms_ + std::min(pause_ms, timer_delay_max_ms));
-  return false;
+bool run_turn::heartbeat(const workflow_wire::Extension::Heartbeat& beat, workflow_wire::Report& response) {
+  response = record_heartbeat(store_, beat, now_ms_);
+  return !response.task_abandoned();
 }
 
 bool run_turn::wake() {
@@ -218,21 +230,20 @@ bool run_turn::retry(const workflow_wire::Control& request) {
   require_run();
   if (has_ended(run_))
     throw rejection{"The run has ended, so it cannot be retried."};
-  auto* step = store_.open_step();
-  if (step != nullptr && step->due_ms() != 0 && awaits_retry(run_, *step)) {
-    step->set_due_ms(now_ms_ + step->due_ms() - step->began_ms());
-    step->set_began_ms(now_ms_);
-  }
+  store_.for_each_open_step([&](const workflow_wire::Step& open) {
+    auto& step = *store_.open_step_at(store_.position_of(open));
+    if (step.due_ms() != 0 && awaits_retry(run_, step)) {
+      step.set_due_ms(now_ms_ + step.due_ms() - step.began_ms());
+      step.set_began_ms(now_ms_);
+    }
+    for (auto& item : *step.mutable_items())
+      if (has_messages(step) && !item.done() && (request.resend() || item.has_again_ms()))
+        item.set_again_ms(now_ms_);
+  });
   run_.set_status(workflow_wire::RUNNING);
   run_.clear_reason();
   // An operator may have deleted the timer.
   progress_.cancel_timer();
-  if (step == nullptr || step->kind() == workflow_wire::Step::RECEIVE ||
-      step->kind() == workflow_wire::Step::SLEEP)
-    return true;
-  for (auto& item : *step->mutable_items())
-    if (!item.done() && (request.resend() || item.has_again_ms()))
-      item.set_again_ms(now_ms_);
   return true;
 }
 
@@ -241,10 +252,6 @@ bool run_turn::terminate(const workflow_wire::Control& request) {
   if (has_ended(run_))
     return false;
   effects_.allow_overflow();
-  if (auto* step = store_.open_step()) {
-    step->set_cancelled(true);
-    progress_.abandon_step();
-  }
   progress_.end(workflow_wire::TERMINATED, request.reason().substr(0, limits::run_text_bytes_max));
   return true;
 }
@@ -266,10 +273,19 @@ bool run_turn::leave(const workflow_wire::Extension::Leave& request) {
     return called_run_id(effect_rows::parse<effect_wire::Answer>(waiter.body()).ticket(), call_) == call_id;
   };
   auto& waiters = *run_.mutable_waiters();
-  waiters.erase(std::remove_if(waiters.begin(), waiters.end(), is_leaving), waiters.end());
-  if (request.cancel() && run_.call() == call_id) {
+  const auto cancels = request.cancel() && run_.call() == call_id;
+  if (const auto waiter = std::ranges::find_if(waiters, is_leaving);
+      waiter != waiters.end() && request.stays()) {
+    set_answer(*waiter, effect_rows::parse<effect_wire::Answer>(waiter->body()).ticket(), Outcome::CANCELLED,
+               {});
+    if (!cancels)
+      effects_.post(*waiter);
+  }
+  if (!cancels || !request.stays())
+    waiters.erase(std::remove_if(waiters.begin(), waiters.end(), is_leaving), waiters.end());
+  if (cancels) {
     workflow_wire::Control control;
-    control.set_reason("its caller no longer waits");
+    control.set_reason(request.stays() ? "its caller has cancelled the call" : "its caller no longer waits");
     static_cast<void>(cancel(control));
   }
   return true;

@@ -13,14 +13,17 @@ namespace quorate {
 class run_turn {
 public:
   /// Calls `record`, and completes the turn unless that returns false. `record` may be called a second time, after all
-  /// writes were undone. Returns the run as it is afterwards.
+  /// writes were undone. Returns the run as it is afterwards. `response` gets the result for an awaited signal.
   static workflow_wire::Run execute(const workflow_definition& flow, const handler_call& call,
-                                    const std::function<bool(run_turn&)>& record);
+                                    const std::function<bool(run_turn&)>& record,
+                                    std::string* response = nullptr);
 
   // Each of these records a message, and returns whether the run has to be saved. They throw `rejection`.
   [[nodiscard]] bool start();
   [[nodiscard]] bool signal(const std::string& type);
   [[nodiscard]] bool answer(const effect_wire::Answer& given, bool from_worker);
+  [[nodiscard]] bool heartbeat(const workflow_wire::Extension::Heartbeat& beat,
+                               workflow_wire::Report& response);
   [[nodiscard]] bool wake();
   [[nodiscard]] bool cancel(const workflow_wire::Control& request);
   [[nodiscard]] bool retry(const workflow_wire::Control& request);
@@ -34,14 +37,17 @@ private:
   run_turn(const workflow_definition& flow, const handler_call& call, command_effects& effects);
 
   void require_run() const;
-  /// Returns whether the step has given up the item.
-  [[nodiscard]] bool count_failure(workflow_wire::Step& step, int item, const std::string& reason);
+  void begin_run(std::string_view input);
+  /// Starts the run if the signal's command asks for that.
+  void start_for_signal();
 
+  const workflow_definition& flow_;
   const handler_call& call_;
   command_effects& effects_;
   run_store store_;
   workflow_wire::Run& run_;
   std::uint64_t now_ms_;
+  run_responses responses_;
   run_progress progress_;
 };
 

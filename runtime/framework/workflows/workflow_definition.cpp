@@ -59,8 +59,11 @@ bool start_run(const workflow_definition& flow, const handler_call& call) {
   return is_new;
 }
 
-void signal_run(const workflow_definition& flow, const handler_call& call, const std::string& type) {
-  run_turn::execute(flow, call, [&](run_turn& turn) { return turn.signal(type); });
+std::string signal_run(const workflow_definition& flow, const handler_call& call, const std::string& type) {
+  std::string response;
+  run_turn::execute(
+      flow, call, [&](run_turn& turn) { return turn.signal(type); }, &response);
+  return response;
 }
 
 std::string run_ended_name() {
@@ -72,9 +75,7 @@ void add_workflow_handlers(replicated_actor& actor, const std::shared_ptr<const 
   using workflow_wire::Extension;
   namespace names = workflow_messages;
   actor.workflow = flow;
-  for (const auto name : {stopped_runs_map, task_runs_map})
-    actor.splits.push_back({std::string{name}, detail::collection_split::method::by_key,
-                            detail::collection_split::key_form::raw});
+  std::ranges::move(workflow_split_rules(), std::back_inserter(actor.splits));
   const auto control = [flow](bool (run_turn::*record)(const Control&)) {
     return [flow, record](const Control& request, const handler_call& call) {
       return encoded_report(
@@ -98,6 +99,14 @@ void add_workflow_handlers(replicated_actor& actor, const std::shared_ptr<const 
     };
   };
   add_handler<effect_wire::Answer>(actor, names::task_done, sent_by::client_command, answer(true));
+  add_extension(actor.handlers.back(), Extension::kHeartbeat,
+                [flow](const Extension& request, const handler_call& call) {
+                  workflow_wire::Report report;
+                  run_turn::execute(*flow, call, [&](run_turn& turn) {
+                    return turn.heartbeat(request.heartbeat(), report);
+                  });
+                  return report.SerializeAsString();
+                });
   add_handler<effect_wire::Answer>(actor, names::answer, sent_by::cluster, answer(false));
   add_handler<Control>(actor, names::wake, sent_by::cluster,
                        [flow](const Control&, const handler_call& call) {

@@ -5,10 +5,27 @@
 
 #include "runtime/framework/replicated/handler_effects.hpp"
 
+#include <map>
+
 namespace quorate {
 
 /// The numbers are those of workflow_wire::Step::Kind.
-enum class step_kind : std::uint8_t { ask, receive, perform, sleep, send, publish, call };
+enum class step_kind : std::uint8_t {
+  ask,
+  receive,
+  perform,
+  sleep,
+  send,
+  publish,
+  call,
+  wait_first,
+  wait_all,
+  cancel,
+  respond
+};
+
+/// Among the subjects of a wait, it stands for a signal of the next type.
+inline constexpr std::int32_t signal_subject = -1;
 
 /// What a call of `flow` wants.
 struct step_request {
@@ -24,6 +41,12 @@ struct step_request {
   std::uint32_t attempts_max = 0;
   double pause_ms = 0;
   bool cancels_abandoned = false;
+  std::optional<double> heartbeat_ms = {};
+  bool is_started = false;
+  std::span<const std::int32_t> subjects = {};
+  // Of a response:
+  std::optional<std::uint64_t> signal = {};
+  bool rejects = false;
 };
 
 /// The views are valid until `run` ends.
@@ -32,6 +55,9 @@ struct step_outcome {
   bool timed_out = false;
   std::string_view type;  ///< of a signal
   std::string_view body;  ///< the encoded value, or the reason
+  bool cancelled = false;
+  /// The position of a started step, the winner of a wait, or the arrival of an awaited signal.
+  std::optional<std::uint64_t> number = {};
 };
 
 /// One execution of a workflow's `run`. See `flow` for the functions. Those that leave `run` throw a private type.
@@ -43,10 +69,13 @@ public:
   virtual std::vector<step_outcome> take(const step_request& wanted) = 0;
   /// Returns the outcomes of the step that has thrown `cancelled`. Empty if there is none, or it had not begun.
   [[nodiscard]] virtual std::vector<step_outcome> interrupted_outcomes() const = 0;
+  /// \pre a wait for this started step has returned
+  [[nodiscard]] virtual step_outcome started_outcome(std::int32_t position) const = 0;
   [[noreturn]] virtual void restart(const std::string& type, std::string input) = 0;
   /// Stops the run, because the last outcome cannot be decoded.
   [[noreturn]] virtual void refuse_outcome() = 0;
   virtual void set_status(std::string_view text) = 0;
+  virtual void set_status_value(std::string type, std::string encoded) = 0;
   virtual void set_retention(double time_ms) = 0;
   virtual void require_same_messages() = 0;
 
@@ -70,11 +99,16 @@ struct workflow_definition {
   std::vector<std::string> signal_types;
   /// Calls the user's function, and returns its encoded result.
   std::function<std::string(std::string_view input, flow_steps& steps)> run;
+  /// Returns the key of an encoded input, or nothing if it is malformed.
+  std::function<std::optional<std::string>(std::string_view input)> key_of_input = {};
+  std::map<std::string, std::string> response_types = {};  ///< of the awaited signals; empty: void
+  bool needs_admin = false;                                ///< for every command of a client
 };
 
-/// The handlers of the input and of a signal. The first returns whether the run is new.
+/// The handlers of the input and of a signal. The first returns whether the run is new, and the second the encoded
+/// workflow_wire::Response of an awaited signal.
 [[nodiscard]] bool start_run(const workflow_definition& flow, const handler_call& call);
-void signal_run(const workflow_definition& flow, const handler_call& call, const std::string& type);
+std::string signal_run(const workflow_definition& flow, const handler_call& call, const std::string& type);
 
 /// The type of the event that a run publishes at its end.
 [[nodiscard]] std::string run_ended_name();

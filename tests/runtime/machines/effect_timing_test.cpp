@@ -200,6 +200,38 @@ TEST_CASE("another member delivers a message that waits while later ones are ack
   }
 }
 
+TEST_CASE("a job belongs to the first member, unless that is dead or slow") {
+  const auto members = three_members();
+  std::array<duty_turn, 3> turns;
+  node_id keeper{1};
+  std::uint64_t progress = 0;
+  time_point now = 1h;
+  // The first member, 3, learns of new work 5 ms before the others. Returns how long the work has waited.
+  const auto work = [&](bool is_dead, bool is_slow) {
+    now += 1s;
+    std::pair<time_point, node_id> earliest{time_point::max(), {}};
+    for (std::uint32_t id = 1; id <= (is_dead ? 2U : 3U); ++id) {
+      const auto heard = now + (id == 3 ? 0ms : 5ms);
+      const duty_roster group{node_id{id}, members, 500ms, node_id{3}, is_slow && id == 3};
+      earliest = std::min(earliest, {turns.at(id - 1).begins(group, keeper, progress, heard), node_id{id}});
+      turns.at(id - 1).rest();
+    }
+    keeper = earliest.second;
+    ++progress;
+    return earliest.first - now;
+  };
+  for (const auto is_dead : {true, false}) {
+    CHECK(work(false, false) == 0ms);
+    CHECK(keeper == node_id{3});
+    CHECK(work(is_dead, !is_dead) == 505ms);
+    std::map<duration, int> waits;
+    for (int job = 0; job < 20; ++job)
+      ++waits[work(is_dead, !is_dead)];
+    CHECK(keeper == node_id{1});
+    CHECK(waits == std::map<duration, int>{{5ms, 16}, {55ms, 4}});
+  }
+}
+
 TEST_CASE("a courier learns a keyspace's size from a shard that refuses its letters") {
   probe_view nothing;
   batch_state rows{&nothing};

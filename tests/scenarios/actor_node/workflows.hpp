@@ -4,6 +4,7 @@
 #pragma once
 
 #include "quorate/messages.hpp"
+#include "quorate/schedule.hpp"
 #include "quorate/workflow.hpp"
 
 struct Book {
@@ -24,7 +25,12 @@ struct Quote {
   std::int64_t price = 0;
   QUORATE_FIELDS(Quote, price)
 };
-QUORATE_MESSAGE_BLOCK(2, Book, Confirm, GetQuote, Quote)
+struct Offer {
+  std::string trip;
+  std::int64_t price = 0;
+  QUORATE_FIELDS(Offer, trip, price)
+};
+QUORATE_MESSAGE_BLOCK(2, Book, Confirm, GetQuote, Quote, Offer)
 
 namespace trips {
 
@@ -66,9 +72,59 @@ struct in_keyspace : anywhere {
   static constexpr std::string_view keyspace = "trips";
 };
 
+/// Has a worker get one quote, and returns its price, or -1 if a Confirm has cancelled that. Meanwhile it rejects an Offer below 1,
+/// responds to an even one with the same price, and to an odd one at its end with its result. The input's `quotes` is the task's
+/// heartbeat timeout in milliseconds, or 0.
+struct haggle {
+  using offer = quorate::awaited_signal<Offer, Quote>;
+  static constexpr std::string_view keyspace = "trips";
+  using signals = quorate::messages<offer, Confirm>;
+  static std::string key(const Book& book) { return book.trip; }
+  static std::string key(const Confirm& confirm) { return confirm.trip; }
+  static std::string key(const Offer& made) { return made.trip; }
+
+  [[nodiscard]] std::int64_t run(const Book& book, quorate::flow& flow) const {
+    quorate::task_options options{.attempts_max = 3, .pause = std::chrono::milliseconds{10}};
+    if (book.quotes > 0)
+      options.heartbeat_timeout = std::chrono::milliseconds{book.quotes};
+    const auto task = flow.start_perform<Quote>(GetQuote{book.trip, 1}, options);
+    std::vector<offer> held;
+    while (flow.wait_first({task, quorate::flow::signal<offer>(), quorate::flow::signal<Confirm>()}) != 0) {
+      const auto signal = flow.receive<offer, Confirm>();
+      const auto* made = std::get_if<offer>(&signal);
+      if (made == nullptr)
+        flow.cancel(task);
+      else if ((*made)->price < 1)
+        flow.reject(*made, "The price is too low.");
+      else if ((*made)->price % 2 == 0)
+        flow.respond(*made, Quote{(*made)->price});
+      else
+        held.push_back(*made);
+      flow.set_status_value(Quote{made != nullptr ? (*made)->price : 0});
+    }
+    const auto quote = flow.wait(task);
+    const auto price = quote.cancelled() ? -1 : quote->price;
+    for (const auto& made : held)
+      flow.respond(made, Quote{price});
+    return price;
+  }
+};
+
+/// With WORKFLOWS=haggling, the program also has these.
+inline std::vector<quorate::replicated_actor> haggling() {
+  return {quorate::make_workflow<haggle>("haggle"),
+          quorate::make_schedule<in_keyspace>("timetable", "trip", [](const quorate::scheduled_run& due) {
+            return Book{due.key, 0};
+          })};
+}
+
 inline std::vector<quorate::replicated_actor> workflows(std::string_view release) {
   const anywhere instance{std::string{release}};
-  return {quorate::make_workflow("trip", in_keyspace{instance}), quorate::make_workflow("errand", instance)};
+  std::vector all{quorate::make_workflow("trip", in_keyspace{instance}),
+                  quorate::make_workflow("errand", instance)};
+  if (release == "haggling")
+    std::ranges::move(haggling(), std::back_inserter(all));
+  return all;
 }
 
 }  // namespace trips

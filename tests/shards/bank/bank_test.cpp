@@ -101,6 +101,23 @@ TEST_CASE("the bank's questions and workflows keep their invariants under every 
     CHECK_MESSAGE(reached["payments: " + event] > 0, "no seed reaches this: " << event);
 }
 
+TEST_CASE("the bank's auctions keep their invariants under every fault") {
+  if (is_replay())
+    return;
+  const bank_options how{.workflows = true, .auctions = true};
+  auto reached = explore_bank(
+      6, [](std::uint64_t seed) { return any_faults(seed, protocol_of(seed).name); }, how);
+  for (const auto shape : {unsteady, restored_shard})
+    for (const auto& [event, count] : explore_bank(3, shape, how))
+      reached[event] += count;
+  if (run_options_of_environment().counted)
+    return;
+  for (const std::string event :
+       {"a bid gets a response", "a bid is rejected", "a step succeeds", "a step is cancelled",
+        "a step times out", "a worker learns of a cancellation", "a later attempt gets the progress"})
+    CHECK_MESSAGE(reached["auctions: " + event] > 0, "no seed reaches this: " << event);
+}
+
 TEST_CASE("the bank's runs follow their histories when a shard is restored") {
   if (!is_replay())
     CHECK(explore_bank(3, restored_shard, {.workflows = true})["shards: a shard is restored"] > 0);
@@ -116,6 +133,7 @@ TEST_CASE("every mutant of the bank is caught") {
     return;
   std::vector mutants(bank_mutants().begin(), bank_mutants().end());
   std::ranges::copy(payments::payment_mutants(), std::back_inserter(mutants));
+  std::ranges::copy(payments::auction_mutants(), std::back_inserter(mutants));
   for (const auto& mutant : mutants) {
     const auto name = "bank: " + std::string{mutant.name};
     SUBCASE(name.c_str()) {
@@ -132,7 +150,10 @@ TEST_CASE("every mutant of the bank is caught") {
       });
       CHECK_MESSAGE(caught, "not caught by the check " << std::string{mutant.expected});
       // The failure must come from the mutant.
-      how = {.late_holds = how.late_holds, .upgrades = how.upgrades, .workflows = how.workflows};
+      how = {.late_holds = how.late_holds,
+             .upgrades = how.upgrades,
+             .workflows = how.workflows,
+             .auctions = how.auctions};
       const auto sound = run_bank(mutant.shape(last), protocol_of(last), how);
       CHECK_MESSAGE(sound.ok, sound.failure);
     }

@@ -17,6 +17,8 @@ struct bank_options {
   bool upgrades = false;
   /// Runs the askers and workflows of payments.hpp instead of the accounts of bank.hpp.
   bool workflows = false;
+  /// With `workflows`, the keyspace runs auctions instead of payments.
+  bool auctions = false;
   /// With `workflows`, changes each actor of each replica.
   std::function<void(replicated_actor&)> damage_actor = {};
   /// Whether the actors have split rules in a scenario with splits. In other scenarios they never do.

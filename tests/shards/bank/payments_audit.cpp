@@ -8,10 +8,6 @@ namespace quorate::testing::bank::payments {
 
 namespace {
 
-std::string label(const dated_note& note) {
-  return "note " + std::to_string(note.id) + " of " + note.key + " at " + std::to_string(note.time_ms);
-}
-
 std::int64_t round_of(std::int64_t id) {
   return id - id % ids_per_round;
 }

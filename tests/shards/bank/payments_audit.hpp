@@ -15,9 +15,14 @@ struct dated_note : Note {
   std::int64_t time_ms = 0;
 };
 
+[[nodiscard]] inline std::string label(const dated_note& note) {
+  return "note " + std::to_string(note.id) + " of " + note.key + " at " + std::to_string(note.time_ms);
+}
+
 /// One group's final state.
 struct group_notes {
   std::vector<dated_note> notes;  ///< in the order of their events
+  std::vector<dated_note> auction_notes;
   std::int64_t balance = 0;
   workflow_wire::Listing payments;
   workflow_wire::Listing reviews;

@@ -7,5 +7,6 @@
 namespace quorate::testing::bank::payments {
 
 [[nodiscard]] std::span<const bank_mutant> payment_mutants();
+[[nodiscard]] std::span<const bank_mutant> auction_mutants();
 
 }  // namespace quorate::testing::bank::payments

@@ -9,7 +9,8 @@
 #include "runtime/shards/shard_scope.hpp"
 #include "runtime/state/machine_view.hpp"
 #include "runtime/state/store_keys.hpp"
-#include "tests/shards/bank/payments_audit.hpp"
+#include "tests/shards/bank/auctions_audit.hpp"
+#include "tests/shards/bank/auctions_workload.hpp"
 
 #include <algorithm>
 
@@ -53,7 +54,7 @@ void note_messages(replicated_actor& actor) {
     *check.mutable_task() = effect_rows::parse<effect_wire::Answer>(call.message).ticket();
     const auto encoded = check.SerializeAsString();
     call.message = encoded;
-    return is_task_abandoned(show(call).value());
+    return !task_state_in(show(call).value());
   };
   for (auto& handler : actor.handlers)
     handler.run = [type = handler.name, proceed = handler.run, is_abandoned](const handler_call& call) {
@@ -72,6 +73,8 @@ std::unique_ptr<state_machine> payments_machine(std::uint32_t version = 1,
   std::vector<replicated_actor> actors{replicate<ledger<true>, Move, Forward, Total>(actor_name(true)),
                                        replicate<ledger<false>, Move, Forward, Total>(actor_name(false)),
                                        make_workflow<review>(std::string{review_name}),
+                                       make_workflow<review>(std::string{appraisal_name}),
+                                       make_workflow<auction>(std::string{auction_name}),
                                        make_workflow<payment>(std::string{payment_name})};
   if (has_split_rules)
     actors[0].splits = actors[1].splits = bank_split_rules();
@@ -80,6 +83,7 @@ std::unique_ptr<state_machine> payments_machine(std::uint32_t version = 1,
     if (damage)
       damage(actor);
   }
+  note_auction_messages(*std::ranges::find(actors, auction_name, &replicated_actor::name));
   note_messages(actors.back());
   return actor_machine(std::move(actors))();
 }
@@ -103,6 +107,8 @@ Note note_in(const effect_wire::Event& event) {
     return {.what = fact::offered,
             .other = task_id(event.task().ticket()),
             .number = event.task().ticket().attempt()};
+  if (event.type() == names::response)
+    return note_of_response(effect_rows::parse<workflow_wire::Response>(event.body()));
   if (event.type() != names::ended)
     return decode_value<Note>(event.body()).value();
   const auto end = effect_rows::parse<workflow_wire::Ended>(event.body());
@@ -130,10 +136,11 @@ group_notes read_notes(bool central, const store_view& machine_rows) {
   rows->scan(effect_rows::event, store_keys::end_of(effect_rows::event),
              [&](std::string_view, std::string_view row) {
                const auto event = effect_rows::parse<effect_wire::Event>(row);
-               if (event.has_from() && event.from().actor() != review_name)
-                 group.notes.push_back({note_in(event), event.from().key(),
-                                        event.from().actor() == payment_name,
-                                        static_cast<std::int64_t>(event.time_ms())});
+               const auto& actor = event.from().actor();
+               if (event.has_from() && actor != review_name && actor != appraisal_name)
+                 (actor == auction_name ? group.auction_notes : group.notes)
+                     .push_back({note_in(event), event.from().key(), actor == payment_name,
+                                 static_cast<std::int64_t>(event.time_ms())});
                return true;
              });
   return group;
@@ -221,6 +228,8 @@ public:
       return ledger_call(central_,
                          Move{draw_account(central_, random), draw_target(random.chance(30), random), id,
                               draw(random, 1, 1'000), random.chance(30) ? draw(random, 1, 200) : 0});
+    if (shared_.how.auctions && !central_)
+      return call_for(auctions_.next(random, id, shared_.tasks));
     // With few keys, runs follow each other closely.
     const auto key = "p" + std::to_string(random.below(8));
     if (kind < 15 || central_)
@@ -291,6 +300,7 @@ private:
   shared_state& shared_;
   bool central_ = true;
   std::size_t next_task_ = 0;
+  auction_clients auctions_;
 };
 
 /// The balance of a shard that has been split is in its first descendant, so only the whole keyspace adds up.
@@ -298,6 +308,7 @@ void join_shards(std::vector<group_notes>& groups) {
   for (; groups.size() > 2; groups.pop_back()) {
     auto& into = groups[groups.size() - 2];
     std::ranges::move(groups.back().notes, std::back_inserter(into.notes));
+    std::ranges::move(groups.back().auction_notes, std::back_inserter(into.auction_notes));
     into.balance += groups.back().balance;
     into.payments.MergeFrom(groups.back().payments);
     into.dead.MergeFrom(groups.back().dead);
@@ -331,6 +342,22 @@ void count_notes(std::span<const group_notes> groups, report& to) {
     }
 }
 
+void count_auction_notes(std::span<const group_notes> groups, report& to) {
+  for (const auto& group : groups)
+    for (const auto& note : group.auction_notes) {
+      const auto count = [&](const std::string& name, fact what, bool applies) {
+        to.rare["auctions: " + name] += note.what == what && applies ? 1U : 0U;
+      };
+      count("a bid gets a response", fact::delivered, note.how == outcome::ok);
+      count("a bid is rejected", fact::delivered, note.how == outcome::rejected);
+      count("a step succeeds", fact::won, note.how == outcome::ok);
+      count("a step is cancelled", fact::won, note.how == outcome::cancelled);
+      count("a step times out", fact::won, note.how == outcome::timed_out);
+      count("a worker learns of a cancellation", fact::beat, note.how == outcome::cancelled);
+      count("a later attempt gets the progress", fact::beat, note.id > 0 && !note.other.empty());
+    }
+}
+
 }  // namespace
 
 report run_payments(const scenario& plan, const protocol& ordering, bank_options how) {
@@ -352,10 +379,12 @@ report run_payments(const scenario& plan, const protocol& ordering, bank_options
     result.fail("bank", "not every group was audited");
   if (has_splits(plan))
     join_shards(shared.groups);
-  audit_payments(shared.groups,
-                 {!is_restored, lacks(fault_kind::calendar_ahead) && lacks(fault_kind::calendar_behind)},
-                 result);
+  const audit_scope scope{!is_restored,
+                          lacks(fault_kind::calendar_ahead) && lacks(fault_kind::calendar_behind)};
+  audit_payments(shared.groups, scope, result);
+  audit_auctions(shared.groups, scope, result);
   count_notes(shared.groups, seen);
+  count_auction_notes(shared.groups, seen);
   seen.ok = !result.failed();
   seen.failure = result.why();
   return seen;

@@ -4,6 +4,7 @@
 #include "runtime/edges/http/pages/actor_messages.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
 #include "runtime/framework/host/actor_host.hpp"
+#include "runtime/framework/workflows/workflow_definition.hpp"
 #include "runtime/machines/actor_machine.hpp"
 
 #include <nlohmann/json.hpp>
@@ -58,6 +59,10 @@ page_result post_actor_message(const page_request& asked, const edge_backend& no
   if (auto* wrong = std::get_if<http_answer>(&found))
     return std::move(*wrong);
   const auto* handler = std::get<const message_handler*>(found);
+  if (actor->workflow && actor->workflow->response_types.contains(handler->name))
+    return error_answer(http_error::invalid_command, "The signal " + in_quotes(handler->name) +
+                                                         " has a response; send it to /workflows/" +
+                                                         actor->name + "/signals/" + handler->name + ".");
   own_request call;
   if (auto wrong = read_consistency(asked.query, call.request.kind))
     return std::move(*wrong);

@@ -77,6 +77,7 @@ constexpr std::array<std::string_view, 3> cursor_parameters{"consumer", "timeout
 constexpr std::array<std::string_view, 5> retention_parameters{"max_events", "max_bytes", "max_age_ms",
                                                                "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 4> event_trim_parameters{"from", "before", "timeout_ms", "wait"};
+constexpr std::array<std::string_view, 4> signal_parameters{"start", "timeout_ms", "wait", "ordered"};
 constexpr std::array<std::string_view, 4> show_run_parameters{"key", "consistency", "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 3> run_result_parameters{"key", "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 9> run_list_parameters{
@@ -320,7 +321,7 @@ constexpr auto table = std::to_array<http_page>({
      .timeout_default = std::chrono::seconds{30}},
     {{get}, "/workflows", at_once, {}, get_workflows, nullptr, nullptr, nullptr, page_right::known},
     {{post}, "/workflows/{name}", write, append_parameters, post_run, bytes_answer},
-    {{post}, "/workflows/{name}/signals/{message}", write, append_parameters, post_run_signal, bytes_answer},
+    {{post}, "/workflows/{name}/signals/{message}", write, signal_parameters, post_run_signal, bytes_answer},
     {{get}, "/workflows/{name}/run", read, show_run_parameters, get_run, bytes_answer},
     {{get}, "/workflows/{name}/result", read, run_result_parameters, get_run_result, bytes_answer},
     {{get}, "/workflows/{name}/runs", read, run_list_parameters, get_runs, bytes_answer},

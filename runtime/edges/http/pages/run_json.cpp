@@ -4,7 +4,7 @@
 #include "runtime/edges/http/json_text.hpp"
 #include "runtime/edges/http/pages/kv_json.hpp"
 #include "runtime/framework/replicated/codec/json_codec.hpp"
-#include "runtime/framework/workflows/run_replay.hpp"
+#include "runtime/framework/workflows/step_kinds.hpp"
 
 #include <algorithm>
 #include <array>
@@ -17,7 +17,7 @@ namespace {
 constexpr std::array<std::string_view, workflow_wire::Status_ARRAYSIZE> run_status_names{
     "running", "stopped", "completed", "failed", "cancelled", "terminated"};
 constexpr std::array<std::string_view, effect_wire::Outcome::Kind_ARRAYSIZE> step_outcome_names{
-    "ok", "rejected", "failed", "timed_out"};
+    "ok", "rejected", "failed", "timed_out", "cancelled"};
 
 /// A node of a later release may send a number that this one does not know.
 void append_enum_name(std::string& out, std::span<const std::string_view> names, int number) {
@@ -25,7 +25,7 @@ void append_enum_name(std::string& out, std::span<const std::string_view> names,
   append_json_string(out, index < names.size() ? names[index] : "unknown");
 }
 
-// Each of the next three appends a comma and a field, or nothing for an empty value.
+// Each of the next two appends a comma and a field, or nothing for an empty value.
 
 void append_text_if_set(std::string& out, std::string_view name, std::string_view text) {
   if (!text.empty())
@@ -35,15 +35,6 @@ void append_text_if_set(std::string& out, std::string_view name, std::string_vie
 void append_number_if_set(std::string& out, std::string_view name, std::uint64_t number) {
   if (number != 0)
     append_number(out.append(",\"").append(name).append("\":"), number);
-}
-
-/// A value whose type this program does not know becomes the field NAME_base64.
-void append_stored_value(std::string& out, std::string_view name, const std::string& type,
-                         std::string_view bytes) {
-  if (const auto json = type.empty() ? std::nullopt : stored_message_to_json(type, bytes))
-    out.append(",\"").append(name).append("\":").append(*json);
-  else if (!bytes.empty())
-    out.append(",\"").append(name).append("_base64\":\"").append(base64(bytes)) += '"';
 }
 
 void append_step_outcome(std::string& out, const workflow_wire::Step& step,
@@ -59,7 +50,8 @@ void append_step_outcome(std::string& out, const workflow_wire::Step& step,
   out += '}';
 }
 
-void append_run_step(std::string& out, const workflow_wire::Step& step, std::uint64_t now_ms) {
+void append_run_step(std::string& out, const workflow_wire::Step& step, std::uint64_t now_ms,
+                     std::span<const workflow_wire::Report::Progress* const> progress = {}) {
   append_json_string(out += R"({"step":)", describe_step(step));
   append_number(out += R"(,"began_ms":)", step.began_ms());
   const auto until_ms = step.ended_ms() == 0 ? now_ms : step.ended_ms();
@@ -69,15 +61,32 @@ void append_run_step(std::string& out, const workflow_wire::Step& step, std::uin
   append_text_if_set(out, "last_failure", step.last_failure());
   if (step.cancelled())
     out += R"(,"cancelled":true)";
+  if (step.cancel_requested())
+    out += R"(,"cancel_requested":true)";
+  if (step.kind() == workflow_wire::Step::WAIT_FIRST && step.ended_ms() != 0 && !step.cancelled())
+    append_number(out += R"(,"winner":)", step.winner());
+  for (const auto* one : progress) {
+    append_number(out += one == progress.front() ? R"(,"progress":[{"item":)" : R"(,{"item":)", one->item());
+    append_bytes_field(out += ',', "text", one->text());
+    out += one == progress.back() ? "}]" : "}";
+  }
   out += R"(,"outcomes":[)";
   // A sleep is stored as a wait that has timed out.
   for (const auto* separator = ""; const auto& outcome : step.outcomes())
-    if (step.kind() != workflow_wire::Step::SLEEP)
+    if (step.kind() != workflow_wire::Step::SLEEP || outcome.kind() == effect_wire::Outcome::CANCELLED)
       append_step_outcome(out += std::exchange(separator, ","), step, outcome);
   out += "]}";
 }
 
 }  // namespace
+
+void append_stored_value(std::string& out, std::string_view name, const std::string& type,
+                         std::string_view bytes) {
+  if (const auto json = type.empty() ? std::nullopt : stored_message_to_json(type, bytes))
+    out.append(",\"").append(name).append("\":").append(*json);
+  else if (!bytes.empty())
+    out.append(",\"").append(name).append("_base64\":\"").append(base64(bytes)) += '"';
+}
 
 std::optional<workflow_wire::Status> run_status_named(std::string_view name) {
   const auto index = std::ranges::find(run_status_names, name) - run_status_names.begin();
@@ -106,12 +115,17 @@ void append_run(std::string& out, const workflow_wire::Report& report) {
     append_run_step(out += R"(,"waiting":)", report.open(), report.now_ms());
   if (report.has_journal()) {
     append_stored_value(out, "input", report.input_type(), report.journal().input());
+    append_stored_value(out, "status_value", run.status_type(), run.status_value());
     if (run.status() == workflow_wire::COMPLETED)
       append_stored_value(out, "result", run.result_type(), run.result());
     out += R"(,"steps":[)";
-    for (const auto* separator = ""; const auto& step : report.journal().steps())
-      append_run_step(out += std::exchange(separator, ","), step,
-                      has_ended(run) ? run.ended_ms() : report.now_ms());
+    const std::span progress{report.progress().data(), static_cast<std::size_t>(report.progress_size())};
+    for (std::uint32_t position = 0; const auto& step : report.journal().steps()) {
+      const auto own =
+          std::ranges::equal_range(progress, position, {}, &workflow_wire::Report::Progress::step);
+      append_run_step(out += position++ == 0 ? "" : ",", step,
+                      has_ended(run) ? run.ended_ms() : report.now_ms(), own);
+    }
     out += ']';
   }
   out += '}';
@@ -123,22 +137,6 @@ void append_run_end(std::string& out, const workflow_wire::Ended& ended) {
     append_stored_value(out, "result", ended.result_type(), ended.result());
   append_text_if_set(out, "reason", ended.reason());
   out += '}';
-}
-
-std::string task_token(const effect_wire::Event& event) {
-  effect_wire::Event token;
-  token.mutable_from()->set_actor(event.from().actor());
-  token.mutable_from()->set_key(event.from().key());
-  *token.mutable_task() = event.task();
-  return base64(token.SerializeAsString());
-}
-
-std::optional<effect_wire::Event> parse_task_token(std::string_view token) {
-  const auto bytes = from_base64(token);
-  effect_wire::Event event;
-  if (!bytes || !event.ParseFromString(*bytes) || !event.task().has_ticket())
-    return std::nullopt;
-  return event;
 }
 
 }  // namespace quorate::pages

@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// A workflow that starts another one at an interval, or by a cron expression. Each of its runs is one schedule.
+//
+//   auto reports = quorate::make_schedule<report>("reports", "report", [](const quorate::scheduled_run& due) {
+//     return WriteReport{due.key, due.argument};
+//   });
+//   cluster.call(cluster.workflow<quorate::workflow_schedule>("reports"), quorate::schedule_rule{"daily", "0 6 * * *"});
+//
+// `change_schedule` replaces a rule, `cancel_run` ends it, and its status value is a `schedule_status`. All commands need
+// `admin` and feature level 9.
+#pragma once
+
+#include "quorate/cluster_access.hpp"
+
+namespace quorate {
+
+/// Creates a schedule, unless it has this name already. It needs either `cron` or `every_ms`.
+struct schedule_rule {
+  std::string name;           ///< 1 to 255 bytes
+  std::string cron = {};      ///< minute, hour, day of the month, month and day of the week, in UTC
+  std::int64_t every_ms = 0;  ///< at the multiples of this since 1970; from 1 s to 365 days
+  /// What becomes of a time at which the last run has not ended: "skip" drops it, "queue" starts it after that run, "cancel"
+  /// also cancels that run, and "allow" starts it at once.
+  std::string overlap = "skip";
+  /// Which of several times that have passed start a run: the "latest", "all" of the last 1,000, or with "skip" only one that is
+  /// at most a minute late.
+  std::string missed = "latest";
+  bool paused = false;
+  std::string argument = {};  ///< for scheduled_run; up to 8 KiB
+  std::int64_t after_ms = 0;  ///< only later times count; 0: those from now on
+  QUORATE_FIELDS(schedule_rule, name, cron, every_ms, overlap, missed, paused, argument, after_ms)
+};
+
+/// Replaces the rule of the schedule with this name. The response is its new `schedule_status`.
+struct change_schedule {
+  schedule_rule rule;
+  QUORATE_FIELDS(change_schedule, rule)
+};
+
+struct schedule_status {
+  schedule_rule rule;
+  std::int64_t next_ms = 0;  ///< the first time after `rule.after_ms`; 0 while it is paused
+  std::string running = {};  ///< the key of the run that it waits for
+  QUORATE_FIELDS(schedule_status, rule, next_ms, running)
+};
+
+/// The argument of the function that makes the input of a scheduled run.
+struct scheduled_run {
+  std::string key;  ///< for the input: the schedule's name and the time, as in "daily@2027-01-05T06:00:00Z"
+  std::chrono::sys_time<std::chrono::milliseconds> time;
+  std::string argument;
+};
+
+}  // namespace quorate
+
+CAF_BEGIN_TYPE_ID_BLOCK(quorate_schedules, first_custom_type_id + 995)
+CAF_ADD_TYPE_ID(quorate_schedules, (quorate::schedule_rule))
+CAF_ADD_TYPE_ID(quorate_schedules, (quorate::change_schedule))
+CAF_ADD_TYPE_ID(quorate_schedules, (quorate::schedule_status))
+CAF_END_TYPE_ID_BLOCK(quorate_schedules)
+
+namespace quorate {
+
+/// The class of the workflow that `make_schedule` defines.
+struct workflow_schedule {
+  using change = awaited_signal<change_schedule, schedule_status>;
+  using signals = messages<change>;
+  static std::string key(const schedule_rule& rule) { return rule.name; }
+  static std::string key(const change_schedule& wanted) { return wanted.rule.name; }
+
+  /// A call that has been started, without its type.
+  struct started_run {
+    awaitable end;
+    std::function<void()> cancel;
+  };
+
+  void run(const schedule_rule& rule, flow& steps) const;
+
+  std::function<void(flow&, const scheduled_run&)> send;
+  std::function<started_run(flow&, const scheduled_run&)> call;
+};
+
+namespace detail {
+
+template <>
+struct handle_of<workflow<workflow_schedule>>
+    : typed_handle<workflow<workflow_schedule>, message_list<schedule_rule, change_schedule>> {};
+
+[[nodiscard]] replicated_actor define_schedule(std::string name, workflow_schedule instance);
+
+}  // namespace detail
+
+/// Defines the workflow `name`, whose schedules start the workflow `target`, which is a Flow. `make_input` takes a
+/// `scheduled_run`, and must be deterministic.
+template <class Flow, class MakeInput>
+[[nodiscard]] replicated_actor make_schedule(std::string name, const std::string& target,
+                                             MakeInput make_input) {
+  const auto send = [=](flow& steps, const scheduled_run& due) {
+    steps.send<workflow<Flow>>(target, detail::input_t<Flow>{make_input(due)});
+  };
+  const auto call = [=](flow& steps, const scheduled_run& due) {
+    const auto step = steps.start_call<Flow>(target, make_input(due));
+    return workflow_schedule::started_run{step, [step, &steps] { steps.cancel(step); }};
+  };
+  return detail::define_schedule(std::move(name), {send, call});
+}
+
+}  // namespace quorate

@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// What the routes under /workflows share.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "runtime/edges/http/http_page.hpp"
+#include "runtime/framework/replicated/actor_request.hpp"
+
+namespace quorate::pages {
+
+/// Returns the error if this cluster cannot run a workflow of this name.
+[[nodiscard]] std::optional<http_answer> refuse_workflow(std::string_view name, const edge_backend& node);
+[[nodiscard]] own_request workflow_call(actor_request encoded,
+                                        std::function<http_answer(std::string_view body)> answer);
+/// Selects the events of the run with this qualified key.
+[[nodiscard]] stream_wish events_of_run(const std::string& key);
+
+}  // namespace quorate::pages

@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/framework/workflows/run_responses.hpp"
+
+#include "actors/hash.hpp"
+
+namespace quorate {
+
+namespace {
+
+constexpr std::string_view open_signals_map = "open signals";
+constexpr std::string_view known_signals_map = "signal IDs";
+constexpr std::string_view responded_signals_map = "responded";
+
+}  // namespace
+
+std::string run_responses::own_id() {
+  const auto* envelope = effects_.envelope();
+  if (envelope == nullptr || envelope->signal_id.value_or("").empty())
+    return {};
+  return (effects_.caller().name + '\0').append(envelope->signal_id.value_or(""));
+}
+
+std::uint64_t run_responses::own_digest(const std::string& type) const {
+  return hash_bytes(hash_bytes(0, type), store_.call().message);
+}
+
+bool run_responses::is_retry(const std::string& type) {
+  const auto id = own_id();
+  const auto row = id.empty() ? std::nullopt : store_.map_named(known_signals_map).get(id);
+  if (!row)
+    return false;
+  const auto known = effect_rows::parse<workflow_wire::KnownSignal>(*row);
+  if (known.digest() != own_digest(type))
+    throw effect_refused{errc::idempotency_mismatch,
+                         "The run has got another signal with this idempotency key."};
+  own_.emplace().set_signal(known.arrival());
+  if (known.has_response())
+    *own_->mutable_outcome() = known.response();
+  return true;
+}
+
+void run_responses::open(std::uint64_t arrival, const std::string& type) {
+  own_.emplace().set_signal(arrival);
+  workflow_wire::OpenSignal signal;
+  signal.set_id(own_id());
+  signal.set_has_client(effects_.envelope() != nullptr && effects_.envelope()->signal_id);
+  if (auto question = effects_.defer_response())
+    *signal.mutable_question() = std::move(*question);
+  store_.map_named(open_signals_map).put(ordered_key(arrival), signal.SerializeAsString());
+  store_.run().set_open_signals(store_.run().open_signals() + 1);
+  if (signal.id().empty())
+    return;
+  workflow_wire::KnownSignal known;
+  known.set_arrival(arrival);
+  known.set_digest(own_digest(type));
+  store_.map_named(known_signals_map).put(signal.id(), known.SerializeAsString());
+}
+
+void run_responses::respond(std::uint64_t arrival, const effect_wire::Outcome& outcome) {
+  const auto rows = store_.map_named(open_signals_map);
+  const auto row = rows.get(ordered_key(arrival));
+  if (!row)
+    return;
+  const auto signal = effect_rows::parse<workflow_wire::OpenSignal>(*row);
+  rows.erase(ordered_key(arrival));
+  ENSURE(store_.run().open_signals() > 0, "a run does not count one of its open signals");
+  store_.run().set_open_signals(store_.run().open_signals() - 1);
+  if (!signal.id().empty())
+    keep(signal.id(), outcome);
+  if (signal.has_question())
+    effects_.answer(signal.question(), outcome);
+  if (own_ && own_->signal() == arrival) {
+    *own_->mutable_outcome() = outcome;
+  } else if (signal.has_client()) {
+    workflow_wire::Response event;
+    event.set_signal(arrival);
+    *event.mutable_outcome() = outcome;
+    effects_.publish(store_.call(), {std::string{workflow_messages::response}, event.SerializeAsString()});
+    // The limits of signals bound these events.
+    effects_.reset_limits();
+  }
+}
+
+void run_responses::keep(const std::string& id, const effect_wire::Outcome& outcome) {
+  auto& run = store_.run();
+  const auto known_rows = store_.map_named(known_signals_map);
+  const auto order = store_.map_named(responded_signals_map);
+  const auto read = [&](const std::string& of) {
+    return effect_rows::parse<workflow_wire::KnownSignal>(known_rows.get(of).value_or(""));
+  };
+  auto known = read(id);
+  *known.mutable_response() = outcome;
+  known_rows.put(id, known.SerializeAsString());
+  order.put(ordered_key(run.responses_next()), id);
+  run.set_responses_next(run.responses_next() + 1);
+  run.set_response_bytes(run.response_bytes() + outcome.body().size());
+  while (run.responses_next() - run.responses_first() > limits::kept_responses_max ||
+         run.response_bytes() > limits::run_bytes_max) {
+    const auto oldest = order.get(ordered_key(run.responses_first()));
+    ENSURE(oldest, "a run miscounts its kept responses");
+    run.set_response_bytes(run.response_bytes() - read(*oldest).response().body().size());
+    known_rows.erase(*oldest);
+    order.erase(ordered_key(run.responses_first()));
+    run.set_responses_first(run.responses_first() + 1);
+  }
+}
+
+void run_responses::reject_open(const std::string& reason, bool spares_waiting) {
+  effect_wire::Outcome outcome;
+  outcome.set_kind(effect_wire::Outcome::REJECTED);
+  outcome.set_body(reason.substr(0, limits::run_text_bytes_max));
+  for (const auto& [key, row] : store_.map_named(open_signals_map).scan({}, {}, {}, SIZE_MAX, false))
+    if (!spares_waiting || !store_.map_named("signals").get(key))
+      respond(effect_rows::number_in(key), outcome);
+}
+
+void run_responses::reject_all(workflow_wire::Status end, std::string_view reason) {
+  if (store_.run().open_signals() == 0)
+    return;
+  const auto has_reason = end != workflow_wire::COMPLETED && !reason.empty();
+  reject_open("The run has ended without responding" + (has_reason ? ": " + std::string{reason} : "."),
+              false);
+}
+
+void run_responses::reject_received() {
+  if (store_.run().open_signals() > 0)
+    reject_open("The run has restarted without responding.", true);
+}
+
+std::string run_responses::result() {
+  if (own_ && !own_->has_outcome()) {
+    own_->set_event_last(read_effects_head(store_.call().rows).event_last());
+    own_->set_shard(effects_.shard());
+    own_->set_key(std::string{store_.call().key.value_or("")});
+  }
+  return own_ ? own_->SerializeAsString() : std::string{};
+}
+
+}  // namespace quorate

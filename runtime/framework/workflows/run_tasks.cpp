@@ -1,0 +1,154 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/framework/workflows/run_tasks.hpp"
+
+#include "actors/limits.hpp"
+#include "runtime/framework/workflows/run_replay.hpp"
+
+#include <algorithm>
+
+namespace quorate {
+
+namespace {
+
+using effect_wire::Outcome;
+
+/// The pause between a task's attempts doubles up to this.
+constexpr std::uint64_t task_pause_max_ms = 300'000;
+
+std::uint64_t deadline_ms(const workflow_wire::Step& step, const workflow_wire::Step::Item& item) {
+  const auto is_timed = step.heartbeat_ms() != 0 && item.beat_ms() != 0 && !item.has_again_ms();
+  return is_timed ? item.beat_ms() + step.heartbeat_ms() : UINT64_MAX;
+}
+
+/// Returns null unless the run waits for this attempt of a task.
+const workflow_wire::Step* step_of_attempt(const run_store& stored, const effect_wire::Ticket& ticket) {
+  const auto* step = awaits_attempt(stored, ticket) ? stored.open_step_at(ticket.step()) : nullptr;
+  return step != nullptr && step->kind() == workflow_wire::Step::PERFORM ? step : nullptr;
+}
+
+workflow_wire::Report report_on_task(const workflow_wire::Step* step) {
+  workflow_wire::Report report;
+  report.set_task_abandoned(step == nullptr);
+  if (step != nullptr && step->cancel_requested())
+    report.mutable_task()->set_cancelled(true);
+  if (step != nullptr && step->heartbeat_ms() != 0)
+    report.mutable_task()->set_heartbeat_ms(step->heartbeat_ms());
+  return report;
+}
+
+}  // namespace
+
+Outcome cancelled_outcome() {
+  Outcome outcome;
+  outcome.set_kind(Outcome::CANCELLED);
+  return outcome;
+}
+
+Outcome checked_task_outcome(const Outcome& given, const workflow_wire::Step& step) {
+  const auto named = [](const std::string& type) { return type.empty() ? "void" : type; };
+  Outcome outcome;
+  outcome.set_kind(given.kind() == Outcome::REJECTED ? Outcome::REJECTED : Outcome::FAILED);
+  if (given.kind() != Outcome::OK) {
+    outcome.set_body(given.body().substr(0, limits::run_text_bytes_max));
+  } else if (given.type() != step.result_type()) {
+    outcome.set_body("The worker's result is " +
+                     named(given.type().substr(0, limits::message_name_bytes_max)) + ", but the step needs " +
+                     named(step.result_type()) + ".");
+  } else if (given.body().size() > limits::outcome_bytes_max) {
+    outcome.set_body("The worker's result exceeds 64 KiB.");
+  } else {
+    outcome.set_kind(Outcome::OK);
+    outcome.set_body(given.body());
+  }
+  return outcome;
+}
+
+bool awaits_attempt(const run_store& stored, const effect_wire::Ticket& ticket) {
+  const auto* item = stored.open_item(ticket);
+  return item != nullptr && item->attempt() == ticket.attempt() && !item->has_again_ms();
+}
+
+void fail_attempt(run_store& stored, workflow_wire::Step& step, int item, const std::string& reason,
+                  std::uint64_t now_ms) {
+  auto& state = *step.mutable_items(item);
+  step.set_last_failure(reason.substr(0, limits::run_text_bytes_max));
+  state.set_attempt(state.attempt() + 1);
+  state.clear_beat_ms();
+  if (step.kind() != workflow_wire::Step::PERFORM)
+    return state.set_again_ms(now_ms);
+  if (step.cancel_requested())
+    return stored.add_outcome(step, item, cancelled_outcome(), now_ms);
+  if (state.attempt() >= step.attempts_max()) {
+    Outcome last;
+    last.set_kind(Outcome::FAILED);
+    last.set_body(reason);
+    return stored.add_outcome(step, item, std::move(last), now_ms);
+  }
+  auto pause_ms = step.pause_ms();
+  if (pause_ms < task_pause_max_ms)
+    pause_ms = std::min(pause_ms << std::min(state.attempt() - 1, 20U), task_pause_max_ms);
+  state.set_again_ms(now_ms + std::min(pause_ms, timer_delay_max_ms));
+}
+
+workflow_wire::Report check_task(const run_store& stored, const effect_wire::Ticket& ticket) {
+  const auto* step = step_of_attempt(stored, ticket);
+  auto report = report_on_task(step);
+  if (step == nullptr)
+    return report;
+  const auto item = static_cast<int>(ticket.item());
+  if (deadline_ms(*step, step->items(item)) != UINT64_MAX)
+    report.mutable_task()->set_is_running(true);
+  if (step->items(item).has_progress())
+    report.mutable_task()->set_progress(stored.read_progress(*step, item));
+  return report;
+}
+
+workflow_wire::Report record_heartbeat(run_store& stored, const workflow_wire::Extension::Heartbeat& beat,
+                                       std::uint64_t now_ms) {
+  if (beat.progress().size() > limits::task_progress_bytes_max)
+    throw rejection{"The progress of a task may have 4 KiB."};
+  if (step_of_attempt(stored, beat.ticket()) == nullptr)
+    return report_on_task(nullptr);
+  auto& step = *stored.open_step_at(beat.ticket().step());
+  const auto item = static_cast<int>(beat.ticket().item());
+  step.mutable_items(item)->set_beat_ms(now_ms);
+  if (beat.has_progress())
+    stored.write_progress(step, item, beat.progress());
+  return report_on_task(&step);
+}
+
+std::uint64_t heartbeat_deadline_ms(const run_store& stored) {
+  auto first_ms = UINT64_MAX;
+  stored.for_each_open_step([&](const workflow_wire::Step& step) {
+    for (const auto& item : step.items())
+      first_ms = std::min(first_ms, deadline_ms(step, item));
+  });
+  return first_ms;
+}
+
+void fail_silent_attempts(run_store& stored, std::uint64_t now_ms) {
+  std::vector<std::pair<std::uint32_t, int>> silent;
+  stored.for_each_open_step([&](const workflow_wire::Step& step) {
+    for (int item = 0; item < step.items_size(); ++item)
+      if (deadline_ms(step, step.items(item)) <= now_ms)
+        silent.emplace_back(stored.position_of(step), item);
+  });
+  for (const auto& [position, item] : silent)
+    fail_attempt(stored, *stored.open_step_at(position), item, "The worker has sent no heartbeat in time.",
+                 now_ms);
+}
+
+const workflow_wire::Step* oldest_unserved_task(const run_store& stored) {
+  const auto is_unserved = [](const workflow_wire::Step::Item& item) {
+    return !item.done() && item.attempt() == 0 && item.beat_ms() == 0;
+  };
+  const workflow_wire::Step* oldest = nullptr;
+  stored.for_each_open_step([&](const workflow_wire::Step& step) {
+    if (oldest == nullptr && step.kind() == workflow_wire::Step::PERFORM &&
+        std::ranges::any_of(step.items(), is_unserved))
+      oldest = &step;
+  });
+  return oldest;
+}
+
+}  // namespace quorate

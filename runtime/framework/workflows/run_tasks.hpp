@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The attempts of a run's tasks: their failures, heartbeats and progress.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "runtime/framework/workflows/run_store.hpp"
+
+namespace quorate {
+
+[[nodiscard]] effect_wire::Outcome cancelled_outcome();
+/// Keeps only what a step may record of a worker's report.
+[[nodiscard]] effect_wire::Outcome checked_task_outcome(const effect_wire::Outcome& given,
+                                                        const workflow_wire::Step& step);
+
+/// Whether the ticket names the current attempt of an open task or question. One that is due again is sent again.
+[[nodiscard]] bool awaits_attempt(const run_store& stored, const effect_wire::Ticket& ticket);
+/// Plans the next attempt, or gives a task its outcome if it gets none. A question is due again at once.
+void fail_attempt(run_store& stored, workflow_wire::Step& step, int item, const std::string& reason,
+                  std::uint64_t now_ms);
+
+/// These two return a Report with only `task` or `task_abandoned`. The second throws `rejection` for too much progress.
+[[nodiscard]] workflow_wire::Report check_task(const run_store& stored, const effect_wire::Ticket& ticket);
+[[nodiscard]] workflow_wire::Report
+record_heartbeat(run_store& stored, const workflow_wire::Extension::Heartbeat& beat, std::uint64_t now_ms);
+/// When the first attempt will have been silent for too long. UINT64_MAX if none can.
+[[nodiscard]] std::uint64_t heartbeat_deadline_ms(const run_store& stored);
+void fail_silent_attempts(run_store& stored, std::uint64_t now_ms);
+
+/// Returns the oldest step with a task in its first attempt, of which no worker has given a sign. Null if there is none.
+[[nodiscard]] const workflow_wire::Step* oldest_unserved_task(const run_store& stored);
+
+}  // namespace quorate

@@ -1,0 +1,161 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Schedules, and their cron expressions.
+#include "quorate/schedule.hpp"
+#include "runtime/framework/workflows/schedule_times.hpp"
+#include "tests/workflows/program.hpp"
+
+#include <ctime>
+
+namespace workflows_test {
+
+namespace {
+
+using quorate::schedule_times;
+
+constexpr std::int64_t tuesday_noon_ms = 1'799'150'400'000;  // 2027-01-05
+
+std::string next_times(std::string_view cron) {
+  const auto times = schedule_times::cron(cron);
+  const auto first_ms = times.after(tuesday_noon_ms);
+  return quorate::utc_text(first_ms) + " " + quorate::utc_text(times.after(first_ms));
+}
+
+/// The argument of a schedule is the number of seconds for which its runs sleep.
+struct planner {
+  static std::vector<quorate::replicated_actor> actors() {
+    auto all = release([](const Begin& begin, quorate::flow& flow) {
+      flow.sleep(std::chrono::seconds{begin.number});
+      return std::string{};
+    });
+    all.push_back(quorate::make_schedule<script>("plans", "script", [](const quorate::scheduled_run& due) {
+      return Begin{due.key, std::stoll(due.argument)};
+    }));
+    return all;
+  }
+
+  /// Returns the seconds of the runs' times, from the first one on. A cancelled run has an x.
+  std::string runs() {
+    const auto page = cluster.list_runs<script>("script", {.limit = 1'000});
+    REQUIRE(page);
+    std::string text;
+    std::optional<std::time_t> first;
+    for (const auto& run : page->runs) {
+      std::tm parts{};
+      REQUIRE(strptime(run.key.c_str(), "p@%Y-%m-%dT%H:%M:%SZ", &parts) != nullptr);
+      first = first.value_or(timegm(&parts));
+      text += std::to_string(timegm(&parts) - *first) +
+              (run.status == quorate::run_status::cancelled ? "x " : " ");
+    }
+    return text;
+  }
+  quorate::schedule_status status() {
+    const auto shown = cluster.call(plans, quorate::show_run{"p"});
+    REQUIRE(shown);
+    return shown->status_value<quorate::schedule_status>().value_or(quorate::schedule_status{});
+  }
+  /// Creates the schedule, and runs until a second after its first time.
+  void begin(const quorate::schedule_rule& rule) {
+    REQUIRE(cluster.call(plans, rule) == true);
+    const auto now = status();
+    cluster.run_for(std::chrono::milliseconds{now.next_ms - now.rule.after_ms} + 1s);
+  }
+
+  quorate::test_cluster cluster{{.shards = 2}, actors()};
+  quorate::workflow_handle<quorate::workflow_schedule> plans =
+      cluster.workflow<quorate::workflow_schedule>("plans");
+};
+
+}  // namespace
+
+TEST_CASE("a cron expression names its times in UTC") {
+  CHECK(next_times("* * * * *") == "2027-01-05T12:01:00Z 2027-01-05T12:02:00Z");
+  CHECK(next_times(" */25\t12 * * ?\n") == "2027-01-05T12:25:00Z 2027-01-05T12:50:00Z");
+  CHECK(next_times("05/50 6,18 * * *") == "2027-01-05T18:05:00Z 2027-01-05T18:55:00Z");
+  CHECK(next_times("0 0 * * SAT-Sun") == "2027-01-09T00:00:00Z 2027-01-10T00:00:00Z");
+  CHECK(next_times("0 0 * * 7") == next_times("@WEEKLY"));
+  CHECK(next_times("0 0 29 february *") == "2028-02-29T00:00:00Z 2032-02-29T00:00:00Z");
+  CHECK(next_times("0 0 31 * *") == "2027-01-31T00:00:00Z 2027-03-31T00:00:00Z");
+  // With two restricted days either counts, unless one begins with a star.
+  CHECK(next_times("0 0 13 * fri") == "2027-01-08T00:00:00Z 2027-01-13T00:00:00Z");
+  CHECK(next_times("0 0 */2 * fri") == "2027-01-15T00:00:00Z 2027-01-29T00:00:00Z");
+  for (const auto* wrong :
+       {"", "* * * *", "0 * * * * *", "60 * * * *", "* * 0 * *", "5-1 * * * *", "*/0 * * * *", "1,,2 * * * *",
+        "-1 * * * *", "1-2-3 * * * *", "* * L * *", "0 0 30 2 *", "@reboot", "*/4294967295 * * * *"})
+    CHECK_THROWS_AS_MESSAGE(static_cast<void>(schedule_times::cron(wrong)), quorate::rejection,
+                            std::string{wrong});
+}
+
+TEST_CASE("the search for a cron time agrees with a test of each minute") {
+  quorate::prng random{1};
+  for (int round = 0; round < 40; ++round) {
+    const auto step = static_cast<int>(random.between(1, 30));
+    const auto hour = static_cast<int>(random.below(24));
+    const auto weekday = static_cast<int>(random.below(7));
+    const auto times = schedule_times::cron("*/" + std::to_string(step) + " " + std::to_string(hour) +
+                                            "-23 * * " + std::to_string(weekday));
+    const auto from_ms = static_cast<std::int64_t>(random.below(4'000'000'000'000));
+    auto second = static_cast<std::time_t>(from_ms / 60'000 * 60);
+    for (std::tm parts{}; gmtime_r(&(second += 60), &parts) != nullptr;)
+      if (parts.tm_min % step == 0 && parts.tm_hour >= hour && parts.tm_wday == weekday)
+        break;
+    CHECK(times.after(from_ms) == second * 1'000);
+    CHECK(times.up_to(second * 1'000 + 59'999) == second * 1'000);
+    CHECK(times.up_to(second * 1'000 - 1) <= from_ms);
+  }
+}
+
+TEST_CASE("a schedule follows its rule for overlaps") {
+  const std::map<std::string, std::string> expected{{"skip", "0 30 "},
+                                                    {"queue", "0 20 40 "},
+                                                    {"cancel", "0x 10x 20x 30x 40x 50 "},
+                                                    {"allow", "0 10 20 30 40 50 "}};
+  for (const auto& [overlap, runs] : expected) {
+    planner p;
+    p.begin({.name = "p", .every_ms = 10'000, .overlap = overlap, .argument = "23"});
+    p.cluster.run_for(52s);
+    CHECK_MESSAGE(p.runs() == runs, overlap);
+  }
+}
+
+TEST_CASE("a schedule follows its rule for missed times") {
+  const std::map<std::string, std::string> expected{
+      {"latest", "0 10800 "}, {"all", "0 3600 7200 10800 "}, {"skip", "0 "}};
+  for (const auto& [missed, runs] : expected) {
+    planner p;
+    REQUIRE(p.cluster.call(
+        p.plans, quorate::schedule_rule{
+                     .name = "p", .cron = "@hourly", .overlap = "queue", .missed = missed, .argument = "0"}));
+    const auto now = p.status();
+    p.cluster.skip(std::chrono::milliseconds{now.next_ms - now.rule.after_ms});
+    p.cluster.run_for(10s);
+    p.cluster.skip(3h + 10min);
+    p.cluster.run_for(10s);
+    CHECK_MESSAGE(p.runs() == runs, missed);
+  }
+}
+
+TEST_CASE("a schedule is changed, paused and cancelled, and refuses a wrong rule") {
+  planner p;
+  quorate::schedule_rule rule{.name = "p", .every_ms = 10'000, .argument = "5"};
+  p.begin(rule);
+  CHECK(p.status().running.starts_with("p@"));
+  const auto change = [&] { return p.cluster.call(p.plans, quorate::change_schedule{rule}); };
+  rule.paused = true;
+  CHECK(change()->next_ms == 0);
+  p.cluster.run_for(40s);
+  rule.overlap = "never";
+  CHECK(contains(quorate::error_message(change().error()), "overlap"));
+  CHECK(p.status().rule.paused);
+  rule = {.name = "p", .every_ms = 10'000, .argument = "0"};
+  CHECK(change()->next_ms > 0);
+  p.cluster.run_for(10s);
+  REQUIRE(p.cluster.call(p.plans, quorate::cancel_run{"p"}));
+  p.cluster.run_for(30s);
+  CHECK(p.runs() == "0 50 ");
+  for (const auto& wrong :
+       {quorate::schedule_rule{"p"}, {"p", "@daily", 1'000}, {"p", "", 999}, {"", "@daily"}, {"p", "x"}})
+    CHECK(p.cluster.call(p.plans, wrong).error() == quorate::request_error::rejected);
+  CHECK(p.cluster.call(p.plans, rule) == true);
+}
+
+}  // namespace workflows_test
