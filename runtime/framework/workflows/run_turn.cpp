@@ -184,6 +184,8 @@ bool run_turn::answer(const effect_wire::Answer& given, bool from_worker) {
   // The worker's cursor, which would free the events, waits for this command.
   effects_.allow_overflow();
   auto outcome = is_task ? checked_task_outcome(given.outcome(), step) : given.outcome();
+  if (is_task && step.cancel_requested() && outcome.kind() == Outcome::REJECTED)
+    outcome = cancelled_outcome();
   if (outcome.kind() != Outcome::FAILED) {
     store_.add_outcome(step, item, std::move(outcome), now_ms_);
     return true;
