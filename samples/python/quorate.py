@@ -50,7 +50,8 @@ from collections.abc import Callable, Coroutine, Generator, Iterable, Iterator, 
 from typing import Any
 
 __all__ = ["Actor", "Cluster", "Event", "Keyspace", "KeyspaceWatch", "Lock", "LockLost", "Pending", "Pool",
-           "Refused", "RunFailed", "TaskRejected", "UnknownOutcome", "Unreachable", "Workflow"]
+           "Refused", "RunFailed", "Task", "TaskCancelled", "TaskDeferred", "TaskRejected", "UnknownOutcome",
+           "Unreachable", "Workflow"]
 __version__ = "0.6.0"
 
 _log = logging.getLogger("quorate")
@@ -64,6 +65,7 @@ _LOCK_RETRY_SECONDS = 0.1
 _KEYSPACE_POLL_SECONDS = 0.1
 _WAIT_SECONDS_MIN = 0.5  # A command gets this long, however short the wait for its result is.
 _RESULT_SECONDS_MAX = 10  # One node gets this much of the wait for a run.
+_RESPONSE_SECONDS = 30  # The default wait for the response to a signal.
 _PENDING_WAITS_MAX = 1024  # A client remembers the positions of this many.
 _WORKER_POLL_SECONDS = 0.1
 _WORKER_RETRY_SECONDS = 0.25
@@ -135,19 +137,27 @@ class TaskRejected(Exception):
     """Raised by the handler of a task to fail its step at once, instead of having the task repeated."""
 
 
+class TaskCancelled(Exception):
+    """Raised by a heartbeat if the run has cancelled the task, or no longer waits for this attempt."""
+
+
+class TaskDeferred(Exception):
+    """Raised by the handler of a task whose outcome another process reports later, with its token."""
+
+
 class Pending(TimeoutError):
-    """The command was executed, but its result has not arrived."""
+    """The command or signal was executed, but its result has not arrived."""
 
     def __init__(self, message: str, idempotency_key: str = "",
-                 resume: Callable[[float], Event] | None = None) -> None:
+                 resume: Callable[[float], Any] | None = None) -> None:
         self.idempotency_key, self._resume = idempotency_key, resume
         super().__init__(message)
 
     def __reduce__(self) -> tuple[type[Pending], tuple[str, str]]:
         return type(self), (str(self), self.idempotency_key)  # A connection cannot be pickled.
 
-    def wait(self, timeout: float = 30.0) -> Event:
-        """Waits on without sending the command again. Raises Refused if the result can never be read."""
+    def wait(self, timeout: float = 30.0) -> Any:
+        """Waits on without executing the command again. Raises Refused if the result can never be read."""
         if not self._resume:
             raise ValueError("this wait began in another process; repeat the call with its idempotency_key")
         return self._resume(timeout)
@@ -1246,6 +1256,56 @@ class Event:
         return _short_name(self.type)
 
 
+@dataclasses.dataclass(frozen=True)
+class Task(Event):
+    """An attempt at a workflow's task, as its handler gets it."""
+
+    progress: str | bytes = ""  # The last that an earlier attempt has sent; bytes if it is not UTF-8.
+
+    def heartbeat(self, progress: str | bytes | None = None) -> None:
+        """Like `Workflow.heartbeat`, but any thread may call it, and an outage is only logged."""
+        if "_tasks" not in vars(self):
+            raise ValueError("this is a copy of a task; call Workflow.heartbeat with its token")
+        try:
+            vars(self)["_tasks"].heartbeat(self.task, progress)
+        except (Unreachable, Refused) as failure:
+            if not _is_outage(failure):
+                raise
+            _log.warning("quorate: a heartbeat of %s was lost: %s", self.id, failure)
+
+    def __getstate__(self) -> dict[str, Any]:
+        """Leaves out the worker's connections, which cannot be pickled."""
+        return {name: value for name, value in vars(self).items() if name != "_tasks"}
+
+
+def _is_outage(failure: Unreachable | Refused) -> bool:
+    return not isinstance(failure, Refused) or failure.status == 507  # A full disk is an outage.
+
+
+def _heartbeat_report(token: str, progress: str | bytes | None) -> str:
+    if isinstance(progress, bytes):
+        beat = {"progress_base64": base64.b64encode(progress).decode()}
+    elif isinstance(progress, str):
+        beat = {"progress": progress}
+    elif progress is None:
+        beat = {}
+    else:
+        raise TypeError(f"the progress must be str or bytes, not {progress!r}")
+    return json.dumps({"task": token, "heartbeat": beat})
+
+
+def _failure_report(token: str, reason: str, final: bool = False) -> str:
+    text = reason.encode(errors="replace").decode()[:250]
+    return json.dumps({"task": token, "rejection" if final else "failure": text})
+
+
+def _raise_if_cancelled(state: Mapping[str, Any]) -> None:
+    if state["abandoned"]:
+        raise TaskCancelled("the run no longer waits for this attempt")
+    if state.get("cancelled"):
+        raise TaskCancelled("the run has cancelled the task")
+
+
 def _short_name(name: str) -> str:
     return re.split("[.:]", name)[-1]
 
@@ -1606,10 +1666,30 @@ class Workflow:
         """Starts a run with this input unless its key has one, and returns whether it did."""
         return bool(self._cluster._json("POST", self._path(""), json.dumps(body))["started"])
 
-    def signal(self, message: str, body: Any, *, idempotency_key: str | None = None) -> None:
-        """Sends a signal. Raises Refused (412) if its key has no run, or that has ended."""
-        fields = {"Idempotency-Key": idempotency_key} if idempotency_key else {}
-        self._cluster._json("POST", self._path("/signals/" + _quote(message)), json.dumps(body), fields)
+    def signal(self, message: str, body: Any, *, idempotency_key: str | None = None, start: Any = None,
+               timeout: float | None = None) -> Any:
+        """Sends a signal, and returns the run's response if the signal has one, or else None.
+
+        Raises Refused (412) if its key has no run, that has ended, or it rejects the signal.
+
+        idempotency_key: Makes it safe to repeat this call, which then gets the same response.
+        start: An input that starts the run in the same request, unless the key has one.
+        timeout: Seconds after which Pending is raised. Default: 30, or the cluster's timeout if longer.
+        """
+        cluster, usual_timeout = self._cluster, self._cluster.timeout
+        timeout = max(_RESPONSE_SECONDS, usual_timeout) if timeout is None else timeout
+        if not timeout >= 0:
+            raise ValueError(f"timeout is {timeout!r}; it must be a number of seconds")
+        path = self._path("/signals/" + _quote(message), start=None if start is None else "true")
+        text = json.dumps(body if start is None else {"input": start, "signal": body})
+        sent = _SentSignal(cluster, message, path, text, idempotency_key or str(uuid.uuid4()))
+        deadline = time.monotonic() + timeout
+        cluster.timeout = min(usual_timeout, max(timeout, _WAIT_SECONDS_MIN))
+        try:
+            answer = sent.post(cluster)
+        finally:
+            cluster.timeout = usual_timeout
+        return sent.await_response(answer, deadline)
 
     def result(self, key: str | bytes, timeout: float = 30.0) -> Any:
         """Waits for the end of a run, and returns its result: None for void, bytes if it has no JSON form.
@@ -1695,17 +1775,37 @@ class Workflow:
                     raise
         return accepted
 
-    def serve(self, task_type: str, consumer: str, handler: Callable[[Event], object], *,
+    def heartbeat(self, token: str, progress: str | bytes | None = None) -> None:
+        """Reports that the attempt with this token is alive. Raises TaskCancelled if its work should stop.
+
+        progress: Up to 4 KiB for the task's next attempt. None keeps the last.
+        """
+        # A heartbeat is safe to repeat, so it does not use up an idempotency key.
+        report = _heartbeat_report(token, progress)
+        response = self._cluster._ask("POST", self._path("/tasks"), report, _BUILT_IN, False)
+        _raise_if_cancelled(self._cluster._parse(response, False))
+
+    def complete(self, token: str, result: Any = None) -> None:
+        """Gives a task its result, with the token of any attempt, unless it has an outcome already."""
+        report = json.dumps({"task": token, "result": result}, allow_nan=False)
+        self._cluster._json("POST", self._path("/tasks"), report)
+
+    def fail(self, token: str, reason: str, final: bool = False) -> None:
+        """Fails this attempt unless it has ended, or with `final` fails the task without another."""
+        self._cluster._json("POST", self._path("/tasks"), _failure_report(token, reason, final))
+
+    def serve(self, task_type: str, consumer: str, handler: Callable[[Task], object], *,
               stop: threading.Event | None = None, worker: str | None = None, handler_timeout: float = 300.0,
               concurrency: int = 1, attempts_max: int = 0) -> None:
         """Runs a worker: calls `handler` for each awaited task of this type, and reports its result.
 
-        An Exception counts as one failed attempt, and TaskRejected fails the step at once. The options are
-        those of `Actor.consume`, but tasks of one run may be handled concurrently. A task that has crashed or
-        blocked `attempts_max` workers counts as one failed attempt too.
+        An Exception counts as one failed attempt, TaskRejected fails the step at once, and TaskDeferred
+        leaves the outcome to `complete` or `fail`. The options are those of `Actor.consume`, but tasks of one
+        run may be handled concurrently. A task that has crashed or blocked `attempts_max` workers counts as
+        one failed attempt too.
         """
         if not callable(handler):
-            raise TypeError(f"the handler must be a function that takes an Event, not {handler!r}")
+            raise TypeError(f"the handler must be a function that takes a Task, not {handler!r}")
         stop = stop or threading.Event()
         with contextlib.closing(_TaskHandler(self._cluster, self._path("/tasks"), handler, stop)) as tasks:
             self._actor.consume(consumer, task_type, tasks.handle, stop=stop, worker=worker,
@@ -1713,10 +1813,52 @@ class Workflow:
                                 attempts_max=attempts_max)
 
 
-class _TaskHandler:
-    """Handles the events of a workflow. It returns, which moves the cursor, once the run has the outcome."""
+@dataclasses.dataclass
+class _SentSignal:
+    """A signal's request. The run recognizes a repetition by its idempotency key."""
 
-    def __init__(self, cluster: Cluster, path: str, handler: Callable[[Event], object],
+    cluster: Cluster
+    message: str
+    path: str
+    text: str
+    idempotency_key: str
+
+    def post(self, cluster: Cluster) -> Any:
+        return cluster._json("POST", self.path, self.text, {"Idempotency-Key": self.idempotency_key})
+
+    def await_response(self, answer: Mapping[str, Any], deadline: float) -> Any:
+        """Repeats the request while it is pending. The run has the signal, so an outage ends as Pending."""
+        with self.cluster._copy() as own:
+            while answer.get("status") == "pending":
+                if (left := deadline - time.monotonic()) <= 0:
+                    raise self._pending("has not responded yet")
+                own.timeout = max(min(left, _RESULT_SECONDS_MAX), _WAIT_SECONDS_MIN)
+                own.patience = min(self.cluster.patience, left)
+                try:
+                    answer = self.post(own)
+                except (Unreachable, Refused) as failure:
+                    if isinstance(failure, Refused) and failure.error == "precondition_failed":
+                        raise
+                    if not _is_outage(failure):
+                        raise self._pending(f"its response cannot be read: {failure}") from failure
+                    time.sleep(_WORKER_RETRY_SECONDS)
+        return _Store._text(answer, "response") if "response_base64" in answer else answer.get("response")
+
+    def _pending(self, outcome: str) -> Pending:
+        message = f"the run has the signal {self.message}, but {outcome}"
+        return Pending(message, self.idempotency_key, self._resume)
+
+    def _resume(self, timeout: float) -> Any:
+        return self.await_response({"status": "pending"}, time.monotonic() + max(timeout, _WAIT_SECONDS_MIN))
+
+
+class _TaskHandler:
+    """Handles the events of a workflow.
+
+    It returns, which moves the cursor, once the run has the outcome, or expects it from another process.
+    """
+
+    def __init__(self, cluster: Cluster, path: str, handler: Callable[[Task], object],
                  stop: threading.Event) -> None:
         self.cluster, self.path, self.handler, self.stop = cluster, path, handler, stop
         self.clients: dict[int, Cluster] = {}  # One for each thread.
@@ -1728,55 +1870,73 @@ class _TaskHandler:
     def handle(self, event: Event) -> object:
         if not event.task:
             return None  # The run has published it as an ordinary event.
-        if self._is_abandoned(event.task):
+        state = self._state(event.task)
+        if state["abandoned"] or state.get("running"):
             return None
+        task = Task(**vars(event), progress=_Store._text(state, "progress") or "")
+        object.__setattr__(task, "_tasks", self)
+        if state.get("heartbeat_timeout_ms") and not state.get("cancelled"):
+            # The timeout runs from the first heartbeat, which the handler might never send.
+            state = self._ask("POST", self.path, _heartbeat_report(event.task, None))
         try:
-            result = self.handler(event)
+            _raise_if_cancelled(state)
+            result = self.handler(task)
             if isinstance(result, Coroutine):
                 return result  # The worker refuses it.
             report = json.dumps({"task": event.task, "result": result}, allow_nan=False)
         except TaskRejected as rejection:
-            report = self._without_result(event, "rejection", str(rejection))
+            report = _failure_report(event.task, str(rejection), final=True)
+        except TaskCancelled as cancellation:
+            report = _failure_report(event.task, f"TaskCancelled: {cancellation}")
+        except TaskDeferred:
+            self._defer(event.task)
+            return None
         except Exception as failure:
             if _is_not_executed(failure):
                 raise
             _log.exception("quorate: attempt %d of %s failed", event.attempt, event.id)
-            report = self._without_result(event, "failure", f"{type(failure).__name__}: {failure}")
+            report = _failure_report(event.task, f"{type(failure).__name__}: {failure}")
         try:
             self._send(report)
         except Refused as refused:
             if refused.status not in (400, 413):
                 raise
             _log.error("quorate: the result of %s was refused: %s", event.id, refused)
-            self._send(self._without_result(event, "failure", str(refused)))
+            self._send(_failure_report(event.task, str(refused)))
         return None
 
-    @staticmethod
-    def _without_result(event: Event, kind: str, reason: str) -> str:
-        return json.dumps({"task": event.task, kind: reason.encode(errors="replace").decode()[:250]})
+    def heartbeat(self, token: str, progress: str | bytes | None) -> None:
+        _raise_if_cancelled(self._ask("POST", self.path, _heartbeat_report(token, progress)))
+
+    def _defer(self, token: str) -> None:
+        """Tells the run that a worker has begun the task."""
+        try:
+            self._send(_heartbeat_report(token, None))
+        except Refused as refused:
+            if refused.status != 400:  # Below feature level 9, a run takes no heartbeats.
+                raise
 
     def _ask(self, method: str, path: str, body: str | None = None) -> Any:
         client = self.clients.setdefault(threading.get_ident(), self.cluster._copy())
         return client._parse(client._ask(method, path, body, _BUILT_IN, False), False)
 
-    def _is_abandoned(self, task: str) -> bool:
+    def _state(self, task: str) -> Any:
         """After Unreachable, the worker repeats the task while it has the lease, and counts no attempt."""
         try:
-            return bool(self._ask("GET", self.path + "?task=" + urllib.parse.quote(task))["abandoned"])
+            return self._ask("GET", self.path + "?task=" + urllib.parse.quote(task))
         except Refused as refused:
             if refused.status not in (405, 414, 431):
                 raise
-            return False  # The node is of an earlier release, or a proxy refuses so long a key.
+            # The node is of an earlier release, or a proxy refuses so long a key.
+            return {"abandoned": False}
 
-    def _send(self, report: str) -> None:
+    def _send(self, report: str) -> Any:
         """Repeats the report through an outage, which is harmless and cheaper than repeating the task."""
         while True:
             try:
-                self._ask("POST", self.path, report)
-                return
+                return self._ask("POST", self.path, report)
             except (Unreachable, Refused) as failure:
-                is_final = isinstance(failure, Refused) and failure.status != 507  # A full disk is an outage.
-                if is_final or self.stop.wait(_WORKER_RETRY_SECONDS):
+                if not _is_outage(failure) or self.stop.wait(_WORKER_RETRY_SECONDS):
                     raise
                 _log.warning("quorate: a task's outcome is not reported yet: %s", failure)
 
