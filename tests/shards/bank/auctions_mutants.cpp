@@ -12,15 +12,6 @@ namespace {
 
 using workflow_wire::Step;
 
-template <void (*Defect)(handling&)>
-void in_auctions(bank_options& how) {
-  in_handlers<+[](handling& next) {
-    if (next.call.actor == auction_name && !next.handler.is_query)
-      Defect(next);
-  }>(how);
-  how.auctions = true;
-}
-
 void erase_map(const handling& next, std::string_view name) {
   detail::collection::of_entity(next.call, detail::collection::kind::map, name).erase_range({}, std::nullopt);
 }
@@ -89,6 +80,18 @@ void next_attempt_has_no_progress(handling& next) {
     if (task.items(0).has_again_ms())
       erase_map(next, "progress");
   });
+}
+
+template <void (*Defect)(handling&)>
+void in_commands_of_auctions(handling& next) {
+  if (next.call.actor == auction_name && !next.handler.is_query)
+    Defect(next);
+}
+
+template <void (*Defect)(handling&)>
+void in_auctions(bank_options& how) {
+  in_handlers<in_commands_of_auctions<Defect>>(how);
+  how.auctions = true;
 }
 
 constexpr bank_mutant all_auction_mutants[] = {

@@ -37,27 +37,16 @@ void note_answer(const handler_call& call) {
                    answer.ticket().step()});
 }
 
-/// `before` is the response to a check of the task just before the heartbeat.
-void note_heartbeat(const handler_call& call, const workflow_wire::Extension::Heartbeat& beat,
-                    const workflow_wire::Report& before, const workflow_wire::Report& response) {
-  if (!response.task_abandoned())
-    publish(call, {fact::beat, beat.ticket().attempt(),
-                   response.task().cancelled() ? outcome::cancelled : outcome::ok,
-                   std::stoll(beat.progress()), before.task().progress()});
-}
-
-std::optional<std::string> handle_heartbeat(const message_handler& handler, const message_handler& show,
-                                            const handler_call& call) {
+/// Notes what a check of the task returns just before its heartbeat, whose own turn may run the function.
+void note_heartbeat(const message_handler& show, handler_call call) {
   const auto beat = effect_rows::parse<workflow_wire::Extension>(call.message.substr(1)).heartbeat();
   workflow_wire::Show check;
   *check.mutable_task() = beat.ticket();
   const auto encoded = check.SerializeAsString();
-  auto query = call;
-  query.message = encoded;
-  const auto before = effect_rows::parse<workflow_wire::Report>(show.run(query).value());
-  auto response = handler.run(call);
-  note_heartbeat(call, beat, before, effect_rows::parse<workflow_wire::Report>(response.value()));
-  return response;
+  call.message = encoded;
+  if (const auto task = task_state_in(show.run(call).value()))
+    publish(call, {fact::beat, beat.ticket().attempt(), task->cancelled() ? outcome::cancelled : outcome::ok,
+                   std::stoll(beat.progress()), task->progress()});
 }
 
 std::optional<std::string> handle_bid(const message_handler& handler, const handler_call& call) {
@@ -102,8 +91,8 @@ void note_auction_messages(replicated_actor& actor) {
       if (sound.name == message_name<Bid>())
         return handle_bid(sound, call);
       if (sound.name == names::task_done && is_extension(call.message))
-        return handle_heartbeat(sound, show, call);
-      if (sound.name == names::task_done || sound.name == names::answer)
+        note_heartbeat(show, call);
+      else if (sound.name == names::task_done || sound.name == names::answer)
         note_answer(call);
       return sound.run(call);
     };

@@ -32,9 +32,9 @@ enum class fact : std::uint8_t {
   cancel_requested,
   terminate_requested,
   erased,
-  // What an auction's handlers have returned:
-  accepted,
   beat,
+  // What an auction's handler has returned for a bid:
+  accepted,
   // The engine's own events:
   offered,
   ended,
