@@ -21,6 +21,10 @@ struct errand {
   }
 };
 
+struct clerk {
+  using handle = caf::typed_actor<caf::result<Done>(Lookup)>;
+};
+
 pool_definition default_tasks() {
   return quorate::make_pool_worker<errand, Work, worker>("tasks", "errand", "worker");
 }
@@ -72,6 +76,31 @@ TEST_CASE("a pool's rejection fails the step, its error uses an attempt, and its
   f.cluster.run_for(30s);
   f.cluster.restart(1);
   CHECK(f.result_of(3) == "n1");
+}
+
+TEST_CASE("an instance of a pool sends a heartbeat, and defers its task") {
+  std::string token;
+  const auto defer = [&token](clerk::handle::pointer self,
+                              const instance_context& context) -> clerk::handle::behavior_type {
+    return {[&token, self,
+             runs = context.cluster().workflow<errand>("errand")](const Lookup& task) -> caf::result<Done> {
+      self->request(runs, caf::infinite, task_heartbeat{task.key, "asked"})
+          .then([&token, task](const task_status&) { token = task.key; });
+      return defer_task();
+    }};
+  };
+  const auto with_token = [](const Work&, const event_info& info) { return Lookup{info.token}; };
+  test_cluster cluster{{},
+                       make_workflow<errand>("errand"),
+                       make_pool<clerk>("clerk", defer),
+                       make_pool_worker<errand, Work, clerk>("tasks", "errand", "clerk", {}, with_token)};
+  const auto runs = cluster.workflow<errand>("errand");
+  REQUIRE(cluster.call(runs, Work{1}));
+  cluster.run_for(20s);
+  CHECK(value_of(cluster.call(runs, show_run{"1"})).steps.at(0).progress ==
+        std::vector<std::string>{"asked"});
+  REQUIRE(cluster.call(runs, complete_task{token, Done{.node = "elsewhere"}}));
+  CHECK(value_of(cluster.call(runs, await_run{"1"})) == "elsewhere");
 }
 
 TEST_CASE("a task's ID can be passed on to the pool") {
