@@ -49,6 +49,7 @@ export async function ask(path, options = {}) {
         "X-Quorate-Endpoint": "built-in",
         ...(sent && {Authorization: authorizationOf(sent)}),
         ...(body && {"Content-Type": "application/json"}),
+        ...options.headers,
       },
       body: typeof body === "object" ? JSON.stringify(body) : body,
       signal: AbortSignal.timeout(timeout),

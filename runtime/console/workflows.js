@@ -7,23 +7,23 @@ import {encode, keyText, percentEncoded} from "./bytes.js";
 import {Failed, Field, Quiet, Select, Table} from "./controls.js";
 import {clock, cut, duration} from "./format.js";
 import {ask} from "./node.js";
+import {keyOf, signalDialog, startDialog, taskDialog} from "./workflow_dialogs.js";
 
 /**
  * @typedef {{status: string, result?: unknown, reason?: string}} Outcome
+ * @typedef {{item: number, text?: string, text_base64?: string}} Progress
  * @typedef {{step: string, began_ms: number, waited_ms: number, ended_ms?: number, cancelled?: boolean,
- *            last_failure?: string, outcomes: Outcome[]}} Step
+ *            cancel_requested?: boolean, winner?: number, progress?: Progress[], last_failure?: string,
+ *            outcomes: Outcome[]}} Step
  * @typedef {{key?: string, key_base64?: string, status: string, status_text?: string, reason?: string,
  *            started_ms: number, ended_ms?: number, waiting?: Step, input?: unknown, result?: unknown,
- *            steps?: Step[]}} Run
- * @typedef {{name: string, keyspace?: string}} Workflow
+ *            status_value?: unknown, steps?: Step[]}} Run
+ * @typedef {import("./workflow_dialogs.js").Workflow} Workflow
  */
 
 const pollMs = 2000;
 const textMax = 300;
 const statuses = ["running", "stopped", "completed", "failed", "cancelled", "terminated"];
-
-/** @type {(run: Run) => string} */
-const keyOf = run => (run.key === undefined ? atob(run.key_base64 ?? "") : encode(run.key));
 
 /**
  * Requests `path` repeatedly. A refused user is not asked again, because each refusal is audited.
@@ -52,8 +52,8 @@ function usePolled(path) {
   return got.path === path ? got : {};
 }
 
-/** @type {(root: string, key: string, verb: "Cancel" | "Retry" | "Erase", effect: string) => unknown} */
-function control(root, key, verb, effect) {
+/** @type {(root: string, key: string, verb: "Cancel" | "Retry" | "Erase", effect: string, done?: () => void) => unknown} */
+function control(root, key, verb, effect, done) {
   const dialog = {
     title: `${verb} the run ${cut(keyText(key), 60)}`,
     button: `${verb} the run`,
@@ -61,6 +61,7 @@ function control(root, key, verb, effect) {
     children: html`<p>${effect}</p>`,
     async run() {
       const run = await ask(`${root}/${verb.toLowerCase()}?key=${percentEncoded(key)}`, {method: "POST"});
+      done?.();
       return verb === "Erase" ? "The run is erased." : `The status of the run is now "${run.status}".`;
     },
   };
@@ -95,37 +96,66 @@ function controlAll(root, query, verb, selection) {
   return html` <${Quiet} act=${() => openDialog(dialog)}>${verb} all<//>`;
 }
 
+/**
+ * The text of a wait lists its candidates, but only the first few of many.
+ * @type {(wait: string, winner: number) => string}
+ */
+function winnerText(wait, winner) {
+  const name = wait.match(/^wait for the first of (.*?)(, \.\.\.)?$/)?.[1].split(", ")[winner];
+  return `won by ${name ?? `candidate ${winner + 1}`}`;
+}
+
+/** @param {Step} step */
+function progressText({progress = []}) {
+  const isNumbered = progress.some(({item}) => item > 0);
+  const texts = progress.map(
+    ({item, text, text_base64}) => (isNumbered ? `task ${item + 1}: ` : "") + (text ?? keyText(atob(text_base64 ?? ""))),
+  );
+  return texts.join("; ");
+}
+
 /** @param {Step} step */
 function outcomeText(step) {
   if (step.cancelled) return "cancelled";
-  if (!step.ended_ms) return step.last_failure ? `open; last failure: ${step.last_failure}` : "open";
+  if (step.winner !== undefined) return winnerText(step.step, step.winner);
+  const state = step.cancel_requested ? "being cancelled" : "open";
+  if (!step.ended_ms) return step.last_failure ? `${state}; last failure: ${step.last_failure}` : state;
   const texts = step.outcomes.map(
     ({status, result, reason}) => JSON.stringify(result) ?? (reason ? `${status}: ${reason}` : status),
   );
   return texts.join(", ") || "ok";
 }
 
-/** @param {{root: string, runKey: string, mayChange: boolean}} props */
-function RunSteps({root, runKey, mayChange}) {
+/** @param {{root: string, runKey: string, mayChange: boolean, erased: () => void}} props */
+function RunSteps({root, runKey, mayChange, erased}) {
   /** @type {{answer?: Run, problem?: string}} */
   const {answer: run, problem} = usePolled(`${root}/run?key=${percentEncoded(runKey)}`);
   if (!run) return problem && html`<${Failed} text=${problem} />`;
-  const facts = {Input: JSON.stringify(run.input), Result: JSON.stringify(run.result), Reason: run.reason};
+  const facts = {
+    Input: JSON.stringify(run.input),
+    "Status value": JSON.stringify(run.status_value),
+    Result: JSON.stringify(run.result),
+    Reason: run.reason,
+  };
   return html`<section id="run">
     <h2>${keyText(runKey)} <small>${run.status}</small></h2>
     ${Object.entries(facts).map(([name, text]) => text && html`<p>${name}: ${cut(text, 4 * textMax)}</p>`)}
     <p>
       ${!run.ended_ms && control(root, runKey, "Cancel", "The run is asked to undo its work and end.")}
       ${mayChange && run.status === "stopped" && control(root, runKey, "Retry", "The run continues from its last step.")}
-      ${mayChange && run.ended_ms && control(root, runKey, "Erase", "The run and its result are erased, and its key can start again.")}
+      ${mayChange && run.ended_ms && control(root, runKey, "Erase", "The run and its result are erased, and its key can start again.", erased)}
     </p>
-    <${Table} look="actors" head=${["Step", "Began", "#Waited", "Outcome"]} none="The run has no steps.">
+    <${Table} look="actors numbered" head=${["#No.", "Step", "Began", "#Waited", "Outcome"]} none="The run has no steps.">
       ${(run.steps ?? []).map(
-        step => html`<tr>
+        (step, index) => html`<tr>
+          <td>${index + 1}</td>
           <th scope="row" class="left">${step.step}</th>
           <td class="left">${clock(step.began_ms)}</td>
           <td>${duration(step.waited_ms)}</td>
-          <td class="left">${cut(outcomeText(step), textMax)}</td>
+          <td class="left">
+            ${cut(outcomeText(step), textMax)}
+            ${step.progress && html`<p class="dim">Progress: ${cut(progressText(step), textMax)}</p>`}
+          </td>
         </tr>`,
       )}
     <//>
@@ -155,7 +185,7 @@ function RunList({root, query, mayChange}) {
         ${page.next && html`<${Quiet} act=${() => setFrom(page.next)}>Next page<//>`}
       </p>
     </section>
-    ${selected !== null && html`<${RunSteps} root=${root} runKey=${selected} mayChange=${mayChange} />`}`;
+    ${selected !== null && html`<${RunSteps} root=${root} runKey=${selected} mayChange=${mayChange} erased=${() => select(null)} />`}`;
 }
 
 /** @param {{workflows: Workflow[], view: {keyspaces: {name: string, machine?: string}[]}, mayChange: boolean}} props */
@@ -168,6 +198,9 @@ export function Workflows({workflows, view, mayChange}) {
     ),
   );
   const [{root, status, prefix}, setFilter] = useState({root: places[0][0], status: "", prefix: ""});
+  const workflow = workflows.find(({name}) => root.endsWith(`/workflows/${name}`)) ?? workflows[0];
+  /** @type {(dialog: typeof startDialog, text: string) => unknown} */
+  const opener = (dialog, text) => html`<button onClick=${() => openDialog(dialog(root, workflow))}>${text}</button>`;
   /** @param {Event & {currentTarget: HTMLFormElement}} event */
   function filter(event) {
     event.preventDefault();
@@ -182,6 +215,10 @@ export function Workflows({workflows, view, mayChange}) {
         <${Select} label="Status" name="status" options=${[["", "any"], ...statuses.map(one => [one])]} now=${status} />
         <${Field} label="Key begins with" name="prefix" />
       </form>
+      <div class="ask">
+        ${opener(startDialog, "Start a run…")} ${workflow.signals.length > 0 && opener(signalDialog, "Send a signal…")}
+        ${opener(taskDialog, "Report a task…")}
+      </div>
       <p id="all-runs">
         ${mayChange && ["running", "stopped"].includes(status) && controlAll(root, query, "Cancel", selection)}
         ${mayChange && status === "stopped" && controlAll(root, query, "Retry", selection)}
