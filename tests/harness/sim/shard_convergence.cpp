@@ -249,8 +249,9 @@ std::string shard_convergence::work_left() const {
         return " on " + quorate::text(one.node) + " still has " + left;
     return {};
   };
+  // A parent that is kept for an absent member has left its work to its children.
   for (const auto& [group, shard] : around_.shards->shards())
-    if (auto left = left_in(*shard.work, replicas(group)); !left.empty())
+    if (auto left = shard.row->first_child() != 0 ? "" : left_in(*shard.work, replicas(group)); !left.empty())
       return shard_label(*shard.row) + left;
   const auto left = left_in(load_.of_group_0(), cluster_.outcome().nodes);
   return left.empty() ? left : "group 0" + left;
