@@ -3,7 +3,7 @@
 // Internal header: it may change in any release.
 #pragma once
 
-#include "runtime/effects/workflows.pb.h"
+#include "runtime/framework/effects/workflow_requests.hpp"
 
 #include <optional>
 

@@ -37,6 +37,15 @@ void append_number_if_set(std::string& out, std::string_view name, std::uint64_t
     append_number(out.append(",\"").append(name).append("\":"), number);
 }
 
+/// \pre `all` is ordered by step
+template <class Entry>
+std::span<const Entry* const> entries_of_step(const google::protobuf::RepeatedPtrField<Entry>& all,
+                                              std::uint32_t position) {
+  const auto first = std::ranges::lower_bound(all, position, {}, &Entry::step);
+  const auto end = std::ranges::upper_bound(all, position, {}, &Entry::step);
+  return {all.data() + (first - all.begin()), static_cast<std::size_t>(end - first)};
+}
+
 void append_step_outcome(std::string& out, const workflow_wire::Step& step,
                          const effect_wire::Outcome& outcome) {
   append_enum_name(out += R"({"status":)", step_outcome_names, outcome.kind());
@@ -119,10 +128,8 @@ void append_run(std::string& out, const workflow_wire::Report& report) {
     if (run.status() == workflow_wire::COMPLETED)
       append_stored_value(out, "result", run.result_type(), run.result());
     out += R"(,"steps":[)";
-    const std::span progress{report.progress().data(), static_cast<std::size_t>(report.progress_size())};
     for (std::uint32_t position = 0; const auto& step : report.journal().steps()) {
-      const auto own =
-          std::ranges::equal_range(progress, position, {}, &workflow_wire::Report::Progress::step);
+      const auto own = entries_of_step(report.progress(), position);
       append_run_step(out += position++ == 0 ? "" : ",", step,
                       has_ended(run) ? run.ended_ms() : report.now_ms(), own);
     }
