@@ -1,0 +1,14 @@
+# SPDX-License-Identifier: BSD-3-Clause
+# A workflow whose signals have responses. Builds inside this tree, and alone against an installed Quorate.
+cmake_minimum_required(VERSION 3.25)
+project(cart CXX)
+
+if(NOT quorate_node_FOUND)
+  find_package(quorate 0.6 REQUIRED)
+endif()
+find_package(doctest REQUIRED)
+enable_testing()
+
+add_executable(cart_test cart_test.cpp)
+target_link_libraries(cart_test PRIVATE quorate::testing_core doctest::doctest)
+add_test(NAME cart_test COMMAND cart_test)
