@@ -51,7 +51,7 @@ machine_factory actor_machine(std::vector<replicated_actor> actors) {
 }
 
 machine_factory actor_machine(std::vector<replicated_actor> actors, std::vector<service_row> custom) {
-  auto meters = std::make_shared<actor_meters>(actors.size());
+  auto meters = std::make_shared<actor_meters>(actors);
   return actor_machine(std::move(actors), std::move(custom), std::move(meters));
 }
 

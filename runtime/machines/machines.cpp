@@ -33,7 +33,7 @@ std::vector<replicated_actor>& process_actors() {
 }
 
 std::shared_ptr<actor_meters>& process_meters() {
-  static auto meters = std::make_shared<actor_meters>(0);
+  static auto meters = std::make_shared<actor_meters>();
   return meters;
 }
 
@@ -91,7 +91,7 @@ status add_service(service_row own) {
 status set_process_actors(std::vector<replicated_actor> actors) {
   if (auto failed = check_actors(actors))
     return failed;
-  process_meters() = std::make_shared<actor_meters>(actors.size());
+  process_meters() = std::make_shared<actor_meters>(actors);
   process_actors() = std::move(actors);
   return std::nullopt;
 }

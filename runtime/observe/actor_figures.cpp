@@ -22,6 +22,13 @@ nlohmann::ordered_json actor_status_json(const actor_figures::actor& actor) {
   return entry;
 }
 
+nlohmann::ordered_json workflow_status_json(const actor_figures::workflow& workflow) {
+  auto tasks = nlohmann::ordered_json::array();
+  for (const auto& one : workflow.tasks)
+    tasks.push_back({{"type", one.type}, {"overdue", one.overdue}, {"waited_ms", one.longest_wait.count()}});
+  return {{"name", workflow.name}, {"stopped_runs", workflow.stopped_runs}, {"tasks", std::move(tasks)}};
+}
+
 nlohmann::ordered_json group_status_json(const actor_figures::group& group) {
   auto messages = nlohmann::ordered_json::array();
   for (const auto& one : group.oldest_messages)
@@ -34,7 +41,11 @@ nlohmann::ordered_json group_status_json(const actor_figures::group& group) {
     consumers.push_back({{"actor", one.actor},
                          {"name", one.name},
                          {"lag_ms", one.lag.count()},
-                         {"blocks_publishing", one.blocks_publishing}});
+                         {"blocks_publishing", one.blocks_publishing},
+                         {"types", one.types}});
+  auto workflows = nlohmann::ordered_json::array();
+  for (const auto& one : group.workflows)
+    workflows.push_back(workflow_status_json(one));
   return {{"keyspace", group.keyspace},
           {"shard", group.shard},
           {"timers", group.timers},
@@ -48,7 +59,8 @@ nlohmann::ordered_json group_status_json(const actor_figures::group& group) {
           {"oldest_messages", std::move(messages)},
           {"consumers", std::move(consumers)},
           {"misplaced", group.misplaced},
-          {"unbound", group.unbound}};
+          {"unbound", group.unbound},
+          {"workflows", std::move(workflows)}};
 }
 
 }  // namespace

@@ -26,6 +26,14 @@ struct keyspace_fault {
 struct actor_figures {
   using age = std::chrono::milliseconds;
 
+  /// The calls of one handler since the node started.
+  struct message {
+    std::string name;
+    std::uint64_t successes = 0;
+    std::uint64_t rejections = 0;
+    std::uint64_t exceptions = 0;
+    duration time = {};
+  };
   /// Totals since the node started, over the groups that it holds.
   struct actor {
     std::string name;
@@ -35,6 +43,8 @@ struct actor_figures {
     std::uint64_t exceptions = 0;
     time_counts commands = {};
     time_counts timer_lateness = {};
+    std::vector<message> messages = {};
+    bool is_workflow = false;
   };
   struct waiting_message {
     std::string actor;  ///< the target
@@ -47,6 +57,18 @@ struct actor_figures {
     std::string name;
     age lag = {};  ///< of the first event after its cursor
     bool blocks_publishing = false;
+    std::vector<std::string> types = {};  ///< of the events or tasks that it takes
+  };
+  /// The tasks of one type whose first attempt has had no result and no heartbeat.
+  struct waiting_tasks {
+    std::string type;
+    std::uint64_t overdue = 0;
+    age longest_wait = {};
+  };
+  struct workflow {
+    std::string name;
+    std::uint64_t stopped_runs = 0;
+    std::vector<waiting_tasks> tasks = {};
   };
   struct group {
     std::string keyspace;  ///< empty: group 0
@@ -64,6 +86,7 @@ struct actor_figures {
     std::vector<consumer> consumers = {};
     std::vector<std::string> misplaced = {};  ///< actors with rows here whose class names another keyspace
     std::vector<std::string> unbound = {};  ///< actors without a keyspace that get messages from one with one
+    std::vector<workflow> workflows = {};   ///< only those with stopped runs or waiting tasks
   };
 
   std::vector<actor> actors;

@@ -175,10 +175,24 @@ void add_transfers(wire::Figures& own, const sync_stats& of_group_0, const shard
   }
 }
 
+trouble_counts trouble_counts::of(const actor_figures& actors, std::uint64_t suspensions) {
+  trouble_counts counts{.suspensions = suspensions};
+  for (const auto& group : actors.groups) {
+    counts.dead_letters += group.dead_letters;
+    for (const auto& workflow : group.workflows) {
+      counts.stopped_runs += workflow.stopped_runs;
+      for (const auto& tasks : workflow.tasks)
+        counts.overdue_tasks += tasks.overdue;
+    }
+  }
+  return counts;
+}
+
 std::string console_state(const console_board& console, std::uint64_t since, const page_facts& facts,
                           const status_board::contents& board, const std::vector<health_check>& health,
                           const wire::Figures& own, const measures_board::sums& measures,
-                          const std::vector<std::pair<std::string, double>>& machine_figures) {
+                          const std::vector<std::pair<std::string, double>>& machine_figures,
+                          const trouble_counts& troubles) {
   const auto milliseconds = [](duration time) {
     return std::chrono::duration<double, std::milli>(time).count();
   };
@@ -211,6 +225,10 @@ std::string console_state(const console_board& console, std::uint64_t since, con
   for (const auto& [name, value] : machine_figures)
     if (name == "kv_keys" || name == "kv_leases" || name == "kv_live_bytes")
       store[name.substr(3)] = value;
+  const nlohmann::ordered_json waiting{{"stopped_runs", troubles.stopped_runs},
+                                       {"overdue_tasks", troubles.overdue_tasks},
+                                       {"dead_letters", troubles.dead_letters},
+                                       {"suspensions", troubles.suspensions}};
   return R"({"now_ms":)" + std::to_string(console_time()) + R"(,"boot":)" + std::to_string(facts.boot.value) +
          R"(,"health":)" +
          nlohmann::ordered_json{{"ok", bad == health.end()},
@@ -218,7 +236,7 @@ std::string console_state(const console_board& console, std::uint64_t since, con
              .dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) +
          R"(,"cluster":)" + cluster_page(facts, board) + R"(,"nodes":)" +
          nodes.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + R"(,"store":)" +
-         store.dump() + R"(,"keyspaces":)" +
+         store.dump() + R"(,"troubles":)" + waiting.dump() + R"(,"keyspaces":)" +
          placement_json(facts.shards).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "," +
          (facts.has_pools ? R"("has_pools":true,)" : "") + console.news(since) + "}";
 }

@@ -4,6 +4,7 @@
 
 #include "runtime/messages/audit_entry.hpp"
 #include "runtime/messages/health_check.hpp"
+#include "runtime/observe/actor_figures.hpp"
 #include "runtime/observe/cluster_page.hpp"
 #include "runtime/observe/console_board.hpp"
 #include "runtime/observe/measures.hpp"
@@ -24,11 +25,22 @@ void show_figures(console_board& console, const std::string& self, const wire::F
 /// Adds the node's replicas that are catching up: at most 8, and snapshots first.
 void add_transfers(wire::Figures& own, const sync_stats& of_group_0, const shard_board::contents& shards);
 
+/// The work in a node's groups that waits for an operator.
+struct trouble_counts {
+  std::uint64_t stopped_runs = 0;
+  std::uint64_t overdue_tasks = 0;
+  std::uint64_t dead_letters = 0;
+  std::uint64_t suspensions = 0;
+
+  [[nodiscard]] static trouble_counts of(const actor_figures& actors, std::uint64_t suspensions);
+};
+
 /// Returns the JSON object that the console polls, with the events after sequence number `since`.
 [[nodiscard]] std::string
 console_state(const console_board& console, std::uint64_t since, const page_facts& facts,
               const status_board::contents& board, const std::vector<health_check>& health,
               const wire::Figures& own, const measures_board::sums& measures,
-              const std::vector<std::pair<std::string, double>>& machine_figures = {});
+              const std::vector<std::pair<std::string, double>>& machine_figures = {},
+              const trouble_counts& troubles = {});
 
 }  // namespace quorate

@@ -352,13 +352,34 @@ void put_actor_load(page_writer& out, const std::vector<actor_figures::actor>& a
   each("actor_timer_lateness_seconds", [](const auto& one) { return one.timer_lateness; });
 }
 
+/// A label must be UTF-8, or Prometheus drops the whole page.
+std::string label_text(const std::string& name) {
+  return encoding::is_well_formed_utf8(name) ? name : encoding::to_hex(name);
+}
+
+void put_actor_calls(page_writer& out, const std::vector<actor_figures::actor>& actors) {
+  for (const auto& actor : actors)
+    for (const auto& message : actor.messages)
+      for (const auto& [outcome, count] : {std::pair{"ok", message.successes},
+                                           {"rejected", message.rejections},
+                                           {"exception", message.exceptions}})
+        out.put("actor_calls_total", static_cast<double>(count),
+                {actor.name, label_text(message.name), outcome});
+  for (const auto& actor : actors)
+    for (const auto& message : actor.messages)
+      out.put("actor_call_seconds_total", seconds(message.time), {actor.name, label_text(message.name)});
+}
+
 void put_actor_backlog(page_writer& out, const actor_figures& figures) {
   std::map<std::string_view, std::map<page_writer::values, double>> gauges;
   const auto raise = [](double& gauge, actor_figures::age age) {
     gauge = std::max(gauge, std::chrono::duration<double>(age).count());
   };
-  for (const auto& actor : figures.actors)
+  for (const auto& actor : figures.actors) {
     gauges["actor_message_age_seconds"][{actor.name}] = 0;
+    if (actor.is_workflow)
+      gauges["workflow_stopped_runs"][{actor.name}] = 0;
+  }
   for (const auto& group : figures.groups) {
     const page_writer::values keyspace{group.keyspace};
     gauges["actor_timers"][keyspace] += static_cast<double>(group.timers);
@@ -368,12 +389,16 @@ void put_actor_backlog(page_writer& out, const actor_figures& figures) {
     raise(gauges["actor_time_ahead_seconds"][keyspace], group.time_ahead);
     for (const auto& message : group.oldest_messages)
       raise(gauges["actor_message_age_seconds"][{message.actor}], message.waited);
-    // A label must be UTF-8, or Prometheus drops the whole page.
     for (const auto& consumer : group.consumers)
-      raise(gauges["actor_consumer_lag_seconds"][{consumer.actor, encoding::is_well_formed_utf8(consumer.name)
-                                                                      ? consumer.name
-                                                                      : encoding::to_hex(consumer.name)}],
-            consumer.lag);
+      raise(gauges["actor_consumer_lag_seconds"][{consumer.actor, label_text(consumer.name)}], consumer.lag);
+    for (const auto& workflow : group.workflows) {
+      gauges["workflow_stopped_runs"][{workflow.name}] += static_cast<double>(workflow.stopped_runs);
+      for (const auto& tasks : workflow.tasks) {
+        const page_writer::values labels{workflow.name, label_text(tasks.type)};
+        gauges["workflow_overdue_tasks"][labels] += static_cast<double>(tasks.overdue);
+        raise(gauges["workflow_task_wait_seconds"][labels], tasks.longest_wait);
+      }
+    }
   }
   for (const auto& [name, series] : gauges)
     for (const auto& [labels, value] : series)
@@ -384,14 +409,13 @@ void put_programs(page_writer& out, const program_figures& figures) {
   if (figures.groups.empty())
     return;
   std::map<std::string_view, double> gauges{
-      {"handler_suspensions", static_cast<double>(figures.queries.size())}};
+      {"handler_suspensions", static_cast<double>(figures.suspensions())}};
   const auto raise = [](double& gauge, std::chrono::seconds time) {
     gauge = std::max(gauge, static_cast<double>(time.count()));
   };
   for (const auto& group : figures.groups) {
     const auto& status = *group.status;
     gauges["program_groups_differing"] += programs_differ(*status.state) ? 1 : 0;
-    gauges["handler_suspensions"] += status.state->suspensions_size() + status.state->crashes_size();
     gauges["handler_disputes"] += status.state->disputes_size() + (status.winners ? 1 : 0);
     raise(gauges["handler_running_seconds"], status.slow_for);
     raise(gauges["handler_result_wait_seconds"], status.waited);
@@ -475,6 +499,7 @@ std::string metrics_page(const metric_facts& facts) {
   put_peers(out, facts);
   put_keyspaces(out, facts);
   put_actor_load(out, facts.actors.actors);
+  put_actor_calls(out, facts.actors.actors);
   put_actor_backlog(out, facts.actors);
   put_programs(out, facts.programs);
   put_pools(out, facts.pools);

@@ -102,6 +102,14 @@ program_figures program_figures::of(std::uint64_t program, const crash_notes* cr
   return figures;
 }
 
+std::uint64_t program_figures::suspensions() const {
+  std::uint64_t count = queries.size();
+  for (const auto& one : groups)
+    count +=
+        static_cast<std::uint64_t>(one.status->state->suspensions_size() + one.status->state->crashes_size());
+  return count;
+}
+
 std::string program_page(const program_figures& figures, bool with_keys) {
   nlohmann::ordered_json page{{"program", hexadecimal(figures.program)},
                               {"groups", nlohmann::ordered_json::array()},

@@ -21,6 +21,9 @@ struct program_figures {
   std::vector<noted_call> queries = {};  ///< that are suspended on this node
   std::vector<slow_query> slow_queries = {};
 
+  /// Counts the calls that have crashed in the groups, and the suspended queries.
+  [[nodiscard]] std::uint64_t suspensions() const;
+
   /// `crashes` may be null.
   [[nodiscard]] static program_figures of(std::uint64_t program, const crash_notes* crashes,
                                           const replica_stats& cluster, const shard_board::contents& shards);

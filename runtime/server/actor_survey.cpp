@@ -14,10 +14,14 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 namespace quorate {
 
 namespace {
+
+/// What all groups together may spend on counting runs in one second: 65,536 stopped runs, or about 3,500 with tasks.
+constexpr std::int64_t census_budget_per_second = 65'536;
 
 actor_figures::age age_between(std::uint64_t from_ms, std::uint64_t to_ms) {
   return actor_figures::age{static_cast<std::int64_t>(std::max(from_ms, to_ms) - from_ms)};
@@ -46,15 +50,21 @@ void add_consumers(actor_figures::group& group, const store_view& rows, const ef
   const auto cursors = list_effects(rows, wanted);
   for (const auto& one : cursors.consumers())
     group.consumers.push_back(
-        {one.actor(), one.name(),
+        {one.actor(),
+         one.name(),
          age_between(one.has_waiting_since_ms() ? one.waiting_since_ms() : now_ms, now_ms),
-         blocks_publishing(head, one.state().cursor())});
+         blocks_publishing(head, one.state().cursor()),
+         {one.state().types().begin(), one.state().types().end()}});
+}
+
+auto actor_rows_in(const rocks_store& state) {
+  return view_of_service(std::make_shared<machine_view>(state.recent_view()), actor_service);
 }
 
 /// Returns nothing if there is nothing to report.
 std::optional<actor_figures::group> survey_group(actor_figures::group group, const rocks_store& state,
                                                  std::span<const replicated_actor> actors) {
-  const auto rows = view_of_service(std::make_shared<machine_view>(state.recent_view()), actor_service);
+  const auto rows = actor_rows_in(state);
   const auto head = read_effects_head(*rows);
   for (const auto& actor : actors)
     if (!actor.keyspace && std::ranges::count(head.unbound(), actor.name) > 0)
@@ -82,7 +92,43 @@ std::optional<actor_figures::group> survey_group(actor_figures::group group, con
   return group;
 }
 
+void add_workflows(actor_figures::group& group, const run_census& census) {
+  for (const auto& [name, counts] : census.result()) {
+    if (counts.stopped == 0 && counts.tasks_by_type.empty())
+      continue;
+    group.workflows.push_back({name, counts.stopped});
+    for (const auto& [type, tasks] : counts.tasks_by_type)
+      group.workflows.back().tasks.push_back({type, tasks.overdue, tasks.longest_wait});
+  }
+}
+
+actor_figures::actor read_meter(const replicated_actor& actor, const actor_meter& meter) {
+  actor_figures::actor load{actor.name,
+                            actor.keyspace,
+                            meter.queries,
+                            meter.rejections,
+                            meter.exceptions,
+                            meter.commands.get(),
+                            meter.timer_lateness.get()};
+  load.is_workflow = actor.workflow != nullptr;
+  for (std::size_t i = 0; i < actor.handlers.size(); ++i) {
+    const auto& calls = meter.messages[i];
+    load.messages.push_back({actor.handlers[i].name, calls.successes, calls.rejections, calls.exceptions,
+                             duration{calls.time.load()}});
+  }
+  return load;
+}
+
 }  // namespace
+
+struct actor_survey::held_group {
+  group_id id;
+  std::string keyspace;
+  std::uint32_t shard = 0;
+  std::uint32_t shards = 1;
+  const rocks_store* state = nullptr;
+  std::shared_ptr<rocks_store> owner = {};  ///< keeps the store of a shard open
+};
 
 actor_survey::actor_survey(const state_machine& machine, const node_storage& storage)
     : machine_(machine), storage_(storage) {
@@ -90,19 +136,10 @@ actor_survey::actor_survey(const state_machine& machine, const node_storage& sto
     meters->clock = &account_now;
 }
 
-std::vector<actor_figures::group> actor_survey::read_groups(const shard_board::contents& shards) const {
-  std::vector<actor_figures::group> groups;
-  const auto add = [&](const std::string& keyspace, std::uint32_t shard, const rocks_store& state) {
-    try {
-      if (auto group = survey_group({keyspace, shard}, state, actors_of(machine_)))
-        groups.push_back(std::move(*group));
-    } catch (const storage_failure&) {
-      return;  // the store reports it, and the figures of the others are still of use
-    }
-  };
-  add({}, 0, *storage_.state);
+std::vector<actor_survey::held_group> actor_survey::held_groups(const shard_board::contents& shards) const {
+  std::vector<held_group> held{{{}, {}, 0, 1, &*storage_.state}};
   if (!shards.view)
-    return groups;
+    return held;
   const auto& keyspaces = shards.view->map->keyspaces();
   for (const auto& [id, replica] : shards.replicas) {
     const auto keyspace = keyspaces.find(replica.keyspace);
@@ -110,12 +147,63 @@ std::vector<actor_figures::group> actor_survey::read_groups(const shard_board::c
         !replica.replica.epoch || !replica.replica.member)
       continue;
     // A parent's number is also that of one of the keyspace's present shards.
-    if (const auto row = shards.view->map->find(id); !row || is_parent(*row))
+    const auto row = shards.view->map->find(id);
+    if (!row || is_parent(*row))
       continue;
     if (const auto state = std::dynamic_pointer_cast<rocks_store>(storage_.shards->find(id)))
-      add(replica.keyspace, replica.shard, *state);
+      held.push_back({id, replica.keyspace, replica.shard, row->shards(), state.get(), state});
   }
-  return groups;
+  return held;
+}
+
+void actor_survey::read_groups(const std::vector<held_group>& held) const {
+  auto before = std::exchange(groups_, {});
+  for (const auto& one : held) {
+    try {
+      if (auto group = survey_group({one.keyspace, one.shard}, *one.state, actors_of(machine_))) {
+        auto& census = before[one.id].census;
+        census.begin();
+        groups_[one.id] = {std::move(*group), std::move(census)};
+      }
+    } catch (const storage_failure&) {
+      continue;  // the store reports it, and the figures of the others are still of use
+    }
+  }
+}
+
+void actor_survey::count_runs(std::vector<held_group> held) const {
+  if (const auto now = std::chrono::steady_clock::now(); now >= census_budget_expires_) {
+    census_budget_ = census_budget_per_second;
+    // A little early, so that a caller with a period of one second finds a new budget each time.
+    census_budget_expires_ = now + std::chrono::milliseconds{950};
+  }
+  // The groups take turns, so that one with many runs does not keep the others from being counted.
+  std::ranges::rotate(held, std::ranges::upper_bound(held, last_counted_, std::less{}, &held_group::id));
+  auto is_unfinished = false;
+  for (const auto& one : held) {
+    const auto group = groups_.find(one.id);
+    if (group == groups_.end())
+      continue;
+    auto& census = group->second.census;
+    try {
+      if (census.is_counting() && census_budget_ > 0) {
+        const auto rows = actor_rows_in(*one.state);
+        const auto now_ms = static_cast<std::uint64_t>(console_time());
+        census.advance({actors_of(machine_), *rows, one.shard, one.shards, now_ms}, census_budget_);
+        if (census_budget_ <= 0)
+          last_counted_ = one.id;
+      }
+    } catch (const storage_failure&) {
+      continue;  // as in `read_groups`
+    }
+    is_unfinished = is_unfinished || census.is_counting();
+  }
+  is_counting_runs_ = is_unfinished;
+}
+
+void actor_survey::count_more_runs(const shard_board::contents& shards) const {
+  const std::lock_guard lock{mutex_};
+  count_runs(held_groups(shards));
 }
 
 actor_figures actor_survey::figures(const shard_board::contents& shards) const {
@@ -127,15 +215,16 @@ actor_figures actor_survey::figures(const shard_board::contents& shards) const {
     return figures;
   const auto& meters = meters_of(machine_)->of;
   for (std::size_t i = 0; i < actors.size(); ++i)
-    figures.actors.push_back({actors[i].name, actors[i].keyspace, meters[i].queries, meters[i].rejections,
-                              meters[i].exceptions, meters[i].commands.get(),
-                              meters[i].timer_lateness.get()});
+    figures.actors.push_back(read_meter(actors[i], meters[i]));
   const std::lock_guard lock{mutex_};
   if (const auto now = std::chrono::steady_clock::now(); now >= groups_expire_) {
-    groups_ = read_groups(shards);
+    auto held = held_groups(shards);
+    read_groups(held);
+    count_runs(std::move(held));
     groups_expire_ = now + kept_per_shard * std::ssize(shards.replicas);
   }
-  figures.groups = groups_;
+  for (const auto& [id, group] : groups_)
+    add_workflows(figures.groups.emplace_back(group.backlog), group.census);
   return figures;
 }
 

@@ -341,8 +341,7 @@ metric_facts node_monitor::metric_facts_with(http_traffic http) const {
     f.log_lines[std::string{level_names[i]}] = lines[i];
   if (f.board.founded)
     f.machine = machine_figures();
-  f.actors = disk_.read([this, shards = f.page.shards] { return actors_.figures(shards); })
-                 .value_or(actor_figures{});
+  f.actors = figures_of_actors(f.page.shards).value_or(actor_figures{});
   f.pools = parts_.host->figures_of_pools();
   f.programs = figures_of_programs(f.board.replica, f.page.shards);
   f.process = read_process_figures();
@@ -368,9 +367,14 @@ std::vector<keyspace_fault> node_monitor::faults_of_keyspaces() const {
   return faults;
 }
 
+std::optional<actor_figures> node_monitor::figures_of_actors(const shard_board::contents& shards) const {
+  if (actors_of(*machine_).empty())
+    return actor_figures{};
+  return disk_.read([this, shards] { return actors_.figures(shards); });
+}
+
 std::string node_monitor::actor_status() const {
-  auto figures =
-      disk_.read([this, shards = parts_.host->shard_figures()] { return actors_.figures(shards); });
+  auto figures = figures_of_actors(parts_.host->shard_figures());
   if (!figures)
     return {};
   figures->keyspace_faults = faults_of_keyspaces();
@@ -396,8 +400,11 @@ std::string node_monitor::console(std::uint64_t since) const {
   auto shown = facts();
   const auto pools = parts_.host->figures_of_pools();
   shown.has_pools = !pools.routed.empty() || !pools.hosted.empty();
+  const auto actors = figures_of_actors(shown.shards).value_or(actor_figures{});
+  const auto troubles =
+      trouble_counts::of(actors, figures_of_programs(board.replica, shown.shards).suspensions());
   return console_state(*console_, since, shown, board, readiness(board), sampler_.latest(), measures_.get(),
-                       machine);
+                       machine, troubles);
 }
 
 wire::Figures node_monitor::gauges(const status_board::contents& board) {
@@ -442,6 +449,11 @@ void node_monitor::sample(const http_traffic& traffic) {
   }
   for (const auto& fault : keyspace_faults_.update(faults_of_keyspaces(), std::chrono::steady_clock::now()))
     log_.write(severity::warning, "node", fault.log_line());
+  if (actors_.is_counting_runs())
+    static_cast<void>(disk_.read([this, shards = parts_.host->shard_figures()] {
+      actors_.count_more_runs(shards);
+      return true;
+    }));
   parts_.audit->flush();
   // Caches it now: a write that hangs later would block this read of the journal.
   if (board.founded)

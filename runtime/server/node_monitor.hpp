@@ -127,6 +127,8 @@ private:
   [[nodiscard]] wire::Figures gauges(const status_board::contents& board);
   /// Empty while the disk hangs.
   [[nodiscard]] std::vector<std::pair<std::string, double>> machine_figures() const;
+  /// Returns nothing while the disk hangs.
+  [[nodiscard]] std::optional<actor_figures> figures_of_actors(const shard_board::contents& shards) const;
   /// Empty until the node has caught up, since an old shard map may lack keyspaces.
   [[nodiscard]] std::vector<keyspace_fault> faults_of_keyspaces() const;
   [[nodiscard]] program_figures figures_of_programs(const replica_stats& cluster,

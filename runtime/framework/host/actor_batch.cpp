@@ -169,8 +169,12 @@ actor_batch::command_type actor_batch::describe(std::string_view actor, std::str
   const auto is_elsewhere =
       own->keyspace && *own->keyspace != at_.keyspace && state_.level() >= actor_effects_level;
   const auto feature = actor_features::read(state_, actor);
-  return {enabled,       feature.version,          own->find(message),  is_elsewhere ? own : nullptr,
-          meter_of(own), feature.has_foreign_rows, feature.is_prepared, own->workflow != nullptr};
+  command_type type{
+      enabled,       feature.version,          own->find(message),  is_elsewhere ? own : nullptr,
+      meter_of(own), feature.has_foreign_rows, feature.is_prepared, own->workflow != nullptr};
+  if (type.handler != nullptr)
+    type.calls = &type.meter->of(*own, *type.handler);
+  return type;
 }
 
 const actor_batch::command_type& actor_batch::look_up(const actor_envelope& envelope) {
@@ -220,7 +224,7 @@ machine_answer actor_batch::run_and_commit(const command_type& type, const actor
     if (answer.code == errc::ok)
       effects.save(answer.body);
   } catch (...) {
-    type.meter->count_exception(why.identity);
+    type.meter->count_exception(why.identity, *type.calls, timer_.lap());
     throw;
   }
   if (auto refusal = answer.code == errc::ok ? commit(type) : status{})
@@ -234,6 +238,7 @@ machine_answer actor_batch::run_and_commit(const command_type& type, const actor
   }
   const auto took = timer_.lap();
   type.meter->commands.add(took);
+  type.calls->count_response(answer.code, took);
   if (why.is_client)
     client_time_ += took;
   return answer;

@@ -49,6 +49,7 @@ private:
     bool has_foreign_rows = false;
     bool is_prepared = false;
     bool is_workflow = false;
+    message_meter* calls = nullptr;  ///< set with `handler`
   };
 
   struct work {

@@ -34,6 +34,18 @@ machine_answer unknown_actor(std::string_view name) {
           "This node's program has no actor " + quoted(name.substr(0, limits::actor_name_bytes_max)) + "."};
 }
 
+machine_answer run_metered_query(const message_handler& handler, const handler_call& call,
+                                 message_meter& meter, lap_timer timer) {
+  try {
+    auto answer = run_handler(handler, call);
+    meter.count_response(answer.code, timer.lap());
+    return answer;
+  } catch (...) {
+    meter.count_exception(timer.lap());
+    throw;
+  }
+}
+
 std::vector<access_need> actor_needs(access_verb verb, std::string_view request) {
   const auto envelope = parse_envelope(request);
   if (!envelope)
@@ -106,8 +118,8 @@ machine_answer actor_host::query(std::string_view request, const store_view& vie
   if (handler == nullptr || !handler->is_query || handler->is_internal)
     return {errc::invalid_command, "The actor " + quoted(envelope->actor) + " has no query " +
                                        quoted(envelope->message_name) + " in this node's program."};
-  meters_->of[static_cast<std::size_t>(actor - actors_->data())].queries.fetch_add(1,
-                                                                                   std::memory_order_relaxed);
+  auto& meter = meters_->of[static_cast<std::size_t>(actor - actors_->data())];
+  meter.queries.fetch_add(1, std::memory_order_relaxed);
   if (actor->keyspace)
     if (auto refusal = check_placement(*actor, {keyspace_, shard_, shards_}, view, actor_lifecycle_level))
       return std::move(*refusal);
@@ -121,7 +133,7 @@ machine_answer actor_host::query(std::string_view request, const store_view& vie
   if (auto* guard = handler_guard::current())
     if (auto refusal = guard->enter({envelope->actor, handler->name, envelope->key.value_or("")}))
       return {errc::invalid_command, std::move(*refusal)};
-  return run_handler(*handler, call);
+  return run_metered_query(*handler, call, meter.of(*actor, *handler), lap_timer{meters_->clock});
 }
 
 std::vector<access_need> actor_host::needs_in_state(const command_view& command, const store_view&) const {

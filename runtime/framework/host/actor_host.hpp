@@ -35,7 +35,7 @@ public:
   using actor_list = std::shared_ptr<const std::vector<replicated_actor>>;
 
   explicit actor_host(actor_list actors)
-      : actors_(std::move(actors)), meters_(std::make_shared<actor_meters>(actors_->size())) {}
+      : actors_(std::move(actors)), meters_(std::make_shared<actor_meters>(*actors_)) {}
   /// The hosts of one node share their meters. \pre there is one per actor
   actor_host(actor_list actors, std::shared_ptr<actor_meters> meters)
       : actors_(std::move(actors)), meters_(std::move(meters)) {}

@@ -4,10 +4,28 @@
 #pragma once
 
 #include "actors/time_counts.hpp"
+#include "runtime/framework/replicated/actor_definition.hpp"
 
 #include <vector>
 
 namespace quorate {
+
+/// The calls of one handler by their outcome, and the time of all of them. Thread-safe.
+struct message_meter {
+  std::atomic<std::uint64_t> successes = 0;
+  std::atomic<std::uint64_t> rejections = 0;
+  std::atomic<std::uint64_t> exceptions = 0;
+  std::atomic<duration::rep> time = 0;
+
+  void count_response(errc code, duration took) { count(code == errc::ok ? successes : rejections, took); }
+  void count_exception(duration took) { count(exceptions, took); }
+
+private:
+  void count(std::atomic<std::uint64_t>& outcome, duration took) {
+    outcome.fetch_add(1, std::memory_order_relaxed);
+    time.fetch_add(took.count(), std::memory_order_relaxed);
+  }
+};
 
 /// The totals of one actor over all groups of a node. Thread-safe. Nothing that a handler computes depends on them.
 struct actor_meter {
@@ -17,18 +35,29 @@ struct actor_meter {
   std::atomic<std::uint64_t> last_thrown = 0;  ///< the identity of that command
   shared_time_counts commands;                 ///< also timers and messages
   shared_time_counts timer_lateness;
+  std::vector<message_meter> messages;  ///< in the order of the actor's handlers
+
+  /// \pre `handler` is one of `actor`, and this is its meter
+  [[nodiscard]] message_meter& of(const replicated_actor& actor, const message_handler& handler) {
+    return messages[static_cast<std::size_t>(&handler - actor.handlers.data())];
+  }
 
   /// The executor repeats a command that has thrown, to separate it from its batch. That counts once.
-  void count_exception(std::uint64_t identity) {
-    if (last_thrown.exchange(identity, std::memory_order_relaxed) != identity)
-      exceptions.fetch_add(1, std::memory_order_relaxed);
+  void count_exception(std::uint64_t identity, message_meter& message, duration took) {
+    if (last_thrown.exchange(identity, std::memory_order_relaxed) == identity)
+      return;
+    exceptions.fetch_add(1, std::memory_order_relaxed);
+    message.count_exception(took);
   }
 };
 
 struct actor_meters {
   using clock_function = time_point (*)();
 
-  explicit actor_meters(std::size_t actors) : of(actors) {}
+  explicit actor_meters(std::span<const replicated_actor> actors = {}) : of(actors.size()) {
+    for (std::size_t i = 0; i < actors.size(); ++i)
+      of[i].messages = std::vector<message_meter>(actors[i].handlers.size());
+  }
 
   std::vector<actor_meter> of;                  ///< in the order of the program's actors
   std::atomic<clock_function> clock = nullptr;  ///< monotonic; set by a node that reports the times

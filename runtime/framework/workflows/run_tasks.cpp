@@ -138,14 +138,19 @@ void fail_silent_attempts(run_store& stored, std::uint64_t now_ms) {
                  now_ms);
 }
 
-const workflow_wire::Step* oldest_unserved_task(const run_store& stored) {
+std::uint64_t unserved_tasks(const workflow_wire::Step& step) {
+  if (step.kind() != workflow_wire::Step::PERFORM)
+    return 0;
   const auto is_unserved = [](const workflow_wire::Step::Item& item) {
     return !item.done() && item.attempt() == 0 && item.beat_ms() == 0;
   };
+  return static_cast<std::uint64_t>(std::ranges::count_if(step.items(), is_unserved));
+}
+
+const workflow_wire::Step* oldest_unserved_task(const run_store& stored) {
   const workflow_wire::Step* oldest = nullptr;
   stored.for_each_open_step([&](const workflow_wire::Step& step) {
-    if (oldest == nullptr && step.kind() == workflow_wire::Step::PERFORM &&
-        std::ranges::any_of(step.items(), is_unserved))
+    if (oldest == nullptr && unserved_tasks(step) > 0)
       oldest = &step;
   });
   return oldest;

@@ -26,7 +26,9 @@ record_heartbeat(run_store& stored, const workflow_wire::Extension::Heartbeat& b
 [[nodiscard]] std::uint64_t heartbeat_deadline_ms(const run_store& stored);
 void fail_silent_attempts(run_store& stored, std::uint64_t now_ms);
 
-/// Returns the oldest step with a task in its first attempt, of which no worker has given a sign. Null if there is none.
+/// Counts the tasks of an open step that are in their first attempt, and of which no worker has given a sign.
+[[nodiscard]] std::uint64_t unserved_tasks(const workflow_wire::Step& step);
+/// Returns the oldest step with such a task. Null if there is none.
 [[nodiscard]] const workflow_wire::Step* oldest_unserved_task(const run_store& stored);
 
 }  // namespace quorate

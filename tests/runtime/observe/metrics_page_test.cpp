@@ -55,10 +55,12 @@ metric_facts full() {
   for (const auto* name : {"kv_revision", "kv_compacted_revision", "kv_keys", "kv_leases", "kv_live_bytes",
                            "kv_history_bytes", "kv_quota_bytes", "other"})
     f.machine.emplace_back(name, 5);
-  f.actors.actors = {{"orders"}};
+  f.actors.actors = {{.name = "orders", .messages = {{"Place", 3}}}, {.name = "idle", .is_workflow = true}};
   for (const auto lag : {3'000, 7'000})
-    f.actors.groups.push_back(
-        {.keyspace = "shop", .timers = 2, .consumers = {{"orders", "\xff", actor_figures::age{lag}}}});
+    f.actors.groups.push_back({.keyspace = "shop",
+                               .timers = 2,
+                               .consumers = {{"orders", "\xff", actor_figures::age{lag}}},
+                               .workflows = {{"checkout", 2, {{"Ship", 3, actor_figures::age{lag}}}}}});
   f.programs.groups.push_back(
       {"", 0, nullptr,
        std::make_shared<program_status>(program_status{std::make_shared<wire::ProgramState>()})});
@@ -125,6 +127,15 @@ TEST_CASE("the actors' backlog is summed over shards, and their lag is the great
   CHECK(page.find(R"(quorate_actor_timers{keyspace="shop"} 4)") != std::string::npos);
   CHECK(page.find(R"(quorate_actor_consumer_lag_seconds{actor="orders",consumer="ff"} 7)") !=
         std::string::npos);
+}
+
+TEST_CASE("stopped runs and overdue tasks are summed over shards, and the wait is the longest") {
+  const auto page = metrics_page(full());
+  for (const auto* line : {R"(quorate_workflow_stopped_runs{workflow="checkout"} 4)",
+                           R"(quorate_workflow_stopped_runs{workflow="idle"} 0)",
+                           R"(quorate_workflow_overdue_tasks{workflow="checkout",task="Ship"} 6)",
+                           R"(quorate_workflow_task_wait_seconds{workflow="checkout",task="Ship"} 7)"})
+    CHECK_MESSAGE(page.find(line) != std::string::npos, line);
 }
 
 TEST_CASE("pool metrics are by pool, and only singletons have leases") {

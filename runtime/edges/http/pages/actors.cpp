@@ -3,6 +3,7 @@
 #include "runtime/edges/http/json_text.hpp"
 #include "runtime/edges/http/pages/actor_messages.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
+#include "runtime/framework/host/actor_batch.hpp"
 #include "runtime/framework/host/actor_host.hpp"
 #include "runtime/framework/workflows/workflow_definition.hpp"
 #include "runtime/machines/actor_machine.hpp"
@@ -40,6 +41,8 @@ page_result get_actors(const page_request&, const edge_backend& node) {
                     {"messages", std::move(messages)}});
     if (actor.keyspace)
       list.back()["keyspace"] = *actor.keyspace;
+    if (check_placement(actor, group_location{}, *rows, actor_lifecycle_level))
+      list.back()["needs_keyspace"] = true;
   }
   return http_answer{.body = nlohmann::ordered_json{{"actors", std::move(list)}}.dump()};
 }

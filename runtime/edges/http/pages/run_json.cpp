@@ -62,6 +62,8 @@ void append_step_outcome(std::string& out, const workflow_wire::Step& step,
 void append_run_step(std::string& out, const workflow_wire::Step& step, std::uint64_t now_ms,
                      std::span<const workflow_wire::Report::Progress* const> progress = {}) {
   append_json_string(out += R"({"step":)", describe_step(step));
+  if (step.kind() == workflow_wire::Step::PERFORM)
+    append_json_string(out += R"(,"task_type":)", step.types(0));
   append_number(out += R"(,"began_ms":)", step.began_ms());
   const auto until_ms = step.ended_ms() == 0 ? now_ms : step.ended_ms();
   append_number(out += R"(,"waited_ms":)", until_ms - std::min(until_ms, step.began_ms()));
