@@ -19,6 +19,7 @@ export const emptyView = () => ({
   store: {},
   keyspaces: [],
   hasPools: false,
+  troubles: {},
   samples: [],
   events: [],
   log: [],
@@ -38,6 +39,7 @@ export function takeIn(view, answer) {
   Object.assign(view, {seq, boot, now, health, cluster, nodes: nodes ?? {}, keyspaces: answer.keyspaces ?? []});
   view.store = answer.store ?? {};
   view.hasPools = answer.has_pools ?? false;
+  view.troubles = answer.troubles ?? {};
   for (const one of answer.samples ?? []) {
     // A clock that was set back writes the same seconds again.
     while (view.samples.length && view.samples.at(-1).t >= one.t) view.samples.pop();
@@ -130,8 +132,28 @@ function tolerance(spare, keyspaces, more) {
 
 const few = names => listed(names.length > 4 ? [...names.slice(0, 3), `${number(names.length - 3)} others`] : names);
 
-/** One glance: {level: "ok" | "warn" | "bad", title, text}. */
+/** The fields of `troubles`, each with its noun and the tab that shows more. */
+const troubleKinds = [
+  ["stopped_runs", "stopped run", "Workflows"],
+  ["overdue_tasks", "overdue task", "Workflows"],
+  ["dead_letters", "dead letter", "Actors"],
+  ["suspensions", "suspended call", "Actors"],
+];
+
+/** One glance: {level: "ok" | "warn" | "bad", title, text}. Only an outage takes the title from the program's troubles. */
 export function verdict(view, members) {
+  const nodes = verdictOfNodes(view, members);
+  const found = troubleKinds.filter(([field]) => view.troubles?.[field] > 0);
+  if (found.length === 0) return nodes;
+  const counts = listed(found.map(([field, noun]) => plural(view.troubles[field], noun)));
+  if (nodes.level === "bad") return {...nodes, text: `${nodes.text} This node's groups also have ${counts}.`};
+  const tabs = [...new Set(found.map(([, , tab]) => tab))];
+  const advice = `In this node's groups; see the ${tabs.length > 1 ? "tabs" : "tab"} ${listed(tabs)}.`;
+  const warning = nodes.level === "warn" ? ` Also, ${nodes.title.replace(/^Healthy, (but )?/, "")}.` : "";
+  return {level: "warn", title: counts, text: `${advice}${warning} ${nodes.text}`};
+}
+
+function verdictOfNodes(view, members) {
   const {ok, reason} = view.health;
   const title = view.cluster.founded && !view.cluster.majority ? "No majority" : "Not healthy";
   if (!ok) return {level: "bad", title, text: sentence(reason || "the node reported no reason")};

@@ -53,6 +53,30 @@ function sample(seconds, consumer) {
   };
 }
 
+export async function checkTroubles({page, check, expect}) {
+  await check("the verdict counts the program's troubles instead of saying “Healthy”", async () => {
+    const all = {stopped_runs: 5, overdue_tasks: 1, dead_letters: 2, suspensions: 1};
+    for (const [troubles, isUp, isOk, expected] of [
+      [{stopped_runs: 0}, true, true, /^ok: Healthy: All 3/],
+      [{stopped_runs: 1}, true, true, /^warn: 1 stopped run: .* tab Workflows\. All 3/],
+      [all, true, true, /^warn: 5 stopped runs, 1 overdue task, 2 dead letters and 1 suspended call: /],
+      [{dead_letters: 2}, false, true, /^warn: 2 dead letters: .* tab Actors\. Also, n3 is unreachable\. Since/],
+      [{dead_letters: 2}, true, false, /^bad: Not healthy: .* also have 2 dead letters\.$/],
+    ]) {
+      const members = ["n1", "n2", "n3"].map(name => ({name, reachable: isUp || name !== "n3"}));
+      const answer = {now_ms: 0, health: {ok: isOk}, cluster: {members}, troubles};
+      const shown = await page.evaluate(async state => {
+        const {emptyView, membersOf, takeIn, verdict} = await import("/console/state.js");
+        const view = emptyView();
+        takeIn(view, state);
+        const {level, title, text} = verdict(view, membersOf(view));
+        return `${level}: ${title}: ${text}`;
+      }, answer);
+      expect(expected.test(shown), shown);
+    }
+  });
+}
+
 export async function checkActorTables({page, check, expect, has, noFaults, attack, picture}) {
   await page.evaluate(
     async samples => {

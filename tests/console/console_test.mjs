@@ -9,7 +9,7 @@
 //   QUORATE_CHROMIUM          the browser (/usr/bin/chromium)
 import {readFileSync} from "node:fs";
 import {createRequire} from "node:module";
-import {checkActorTables} from "./actors_test.mjs";
+import {checkActorTables, checkTroubles} from "./actors_test.mjs";
 import {checkKeys} from "./keys_test.mjs";
 import {checkPlacementView, checkTolerance} from "./keyspaces_test.mjs";
 import {checkOutages} from "./outages_test.mjs";
@@ -372,6 +372,7 @@ try {
   });
   await checkPlacementView({page, check, expect, press, has, noFaults, attack, picture});
   await checkTolerance(tools);
+  await checkTroubles(tools);
   await checkActorTables({page, check, expect, has, noFaults, attack, picture});
   await checkPoolTables({page, check, expect, has, noFaults, attack});
   await checkWorkflows({page, check, expect, has, noFaults, attack});
