@@ -270,6 +270,34 @@ groups:
     annotations:
       summary: "A message or event of the actor {{ $labels.actor }} has waited for {{ $value | humanizeDuration }}."
       runbook: docs/operations/monitoring.md#quorateactorsdelayed
+  - alert: QuorateDeadLetters
+    # Maxima here and below, because each replica of a group reports the same.
+    expr: max by (cluster, keyspace) (quorate_actor_dead_letters) > 0
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.cluster }} has dead letters{{ with $labels.keyspace }} in the keyspace {{ . }}{{ end }}."
+      runbook: docs/operations/monitoring.md#quoratedeadletters
+  - alert: QuorateRunsStopped
+    expr: max by (cluster, workflow) (quorate_workflow_stopped_runs) > 0
+    for: 1m
+    labels: {severity: warning}
+    annotations:
+      summary: "The workflow {{ $labels.workflow }} has stopped runs: at least {{ $value }}."
+      runbook: docs/operations/monitoring.md#quoraterunsstopped
+  - alert: QuorateTasksOverdue
+    expr: max by (cluster, workflow, task) (quorate_workflow_task_wait_seconds) > 300
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: "A task {{ $labels.task }} of the workflow {{ $labels.workflow }} has waited for {{ $value | humanizeDuration }}."
+      runbook: docs/operations/monitoring.md#quoratetasksoverdue
+  - alert: QuorateHandlerThrows
+    expr: max by (cluster, actor, message) (increase(quorate_actor_calls_total{outcome="exception"}[10m])) > 0
+    labels: {severity: warning}
+    annotations:
+      summary: "The actor {{ $labels.actor }} has thrown an exception at the message {{ $labels.message }}."
+      runbook: docs/operations/monitoring.md#quoratehandlerthrows
   - alert: QuorateHandlerFault
     expr: max by (cluster) (quorate_handler_suspensions + quorate_handler_disputes) > 0
     for: 1m

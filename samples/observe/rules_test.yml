@@ -331,6 +331,48 @@ tests:
     - exp_labels: {severity: warning, cluster: demo, actor: orders}
       exp_annotations: {summary: "A message or event of the actor orders has waited for 10m 0s.", runbook: docs/operations/monitoring.md#quorateactorsdelayed}
 
+- name: a faulty release, and a worker that is never started
+  interval: 1m
+  input_series:
+  - {series: 'quorate_workflow_stopped_runs{cluster="demo",instance="n1",workflow="checkout"}', values: '0x9 5x20 0x9'}
+  - {series: 'quorate_workflow_stopped_runs{cluster="demo",instance="n2",workflow="checkout"}', values: '0x9 5x20 0x9'}
+  - {series: 'quorate_workflow_task_wait_seconds{cluster="demo",instance="n1",workflow="checkout",task="Ship"}', values: '300x9 600x20 stale'}
+  - {series: 'quorate_actor_dead_letters{cluster="demo",instance="n1"}', values: '0x9 1x20 0x9'}
+  - {series: 'quorate_actor_dead_letters{cluster="demo",instance="n1",keyspace="orders"}', values: '0x9 2x20 0x9'}
+  - {series: 'quorate_actor_calls_total{cluster="demo",instance="n1",actor="stock",message="Add",outcome="rejected"}', values: '0+9x40'}
+  - {series: 'quorate_actor_calls_total{cluster="demo",instance="n1",actor="stock",message="Add",outcome="exception"}', values: '0x14 1x25'}
+  alert_rule_test:
+  - {eval_time: 9m, alertname: QuorateRunsStopped, exp_alerts: []}
+  - {eval_time: 9m, alertname: QuorateTasksOverdue, exp_alerts: []}
+  - {eval_time: 9m, alertname: QuorateDeadLetters, exp_alerts: []}
+  - {eval_time: 9m, alertname: QuorateHandlerThrows, exp_alerts: []}
+  - eval_time: 20m
+    alertname: QuorateRunsStopped
+    exp_alerts:
+    - exp_labels: {severity: warning, cluster: demo, workflow: checkout}
+      exp_annotations: {summary: "The workflow checkout has stopped runs: at least 5.", runbook: docs/operations/monitoring.md#quoraterunsstopped}
+  - eval_time: 20m
+    alertname: QuorateTasksOverdue
+    exp_alerts:
+    - exp_labels: {severity: warning, cluster: demo, workflow: checkout, task: Ship}
+      exp_annotations: {summary: "A task Ship of the workflow checkout has waited for 10m 0s.", runbook: docs/operations/monitoring.md#quoratetasksoverdue}
+  - eval_time: 20m
+    alertname: QuorateDeadLetters
+    exp_alerts:
+    - exp_labels: {severity: warning, cluster: demo}
+      exp_annotations: {summary: "demo has dead letters.", runbook: docs/operations/monitoring.md#quoratedeadletters}
+    - exp_labels: {severity: warning, cluster: demo, keyspace: orders}
+      exp_annotations: {summary: "demo has dead letters in the keyspace orders.", runbook: docs/operations/monitoring.md#quoratedeadletters}
+  - eval_time: 20m
+    alertname: QuorateHandlerThrows
+    exp_alerts:
+    - exp_labels: {severity: warning, cluster: demo, actor: stock, message: Add}
+      exp_annotations: {summary: "The actor stock has thrown an exception at the message Add.", runbook: docs/operations/monitoring.md#quoratehandlerthrows}
+  - {eval_time: 35m, alertname: QuorateRunsStopped, exp_alerts: []}
+  - {eval_time: 35m, alertname: QuorateTasksOverdue, exp_alerts: []}
+  - {eval_time: 35m, alertname: QuorateDeadLetters, exp_alerts: []}
+  - {eval_time: 35m, alertname: QuorateHandlerThrows, exp_alerts: []}
+
 - name: a rollout that stays unfinished, and a handler that hangs until it is aborted
   interval: 1m
   input_series:
