@@ -28,6 +28,23 @@ int run_actor_list(const invocation& args) {
   return done;
 }
 
+/// Without --keyspace, it selects that of the actor's class, unless group 0 still has data of the actor and so accepts it.
+common actor_settings(const invocation& args) {
+  auto settings = args.settings();
+  if (!settings.keyspace.empty())
+    return settings;
+  auto to = settings.cluster();
+  // The next request reports any error, and a user may be allowed to call an actor but not to list them.
+  const auto response = to.ask({"GET", "/actors"});
+  if (response.status != 200)
+    return settings;
+  const auto page = parse_object(response.body);
+  for (const auto& actor : list_of(page, "actors"))
+    if (text_of(actor, "name") == args.text("actor") && actor.value("needs_keyspace", false))
+      settings.keyspace = text_of(actor, "keyspace");
+  return settings;
+}
+
 int run_actor_call(const invocation& args) {
   const auto waits = args.has("--wait-for");
   if (waits && args.text("--wait-for").empty())
@@ -37,15 +54,18 @@ int run_actor_call(const invocation& args) {
   const auto query = parameters({{"consistency", args.has("--local") ? "local" : ""},
                                  {"wait_for", args.text("--wait-for")},
                                  {"timeout_ms", waits ? std::to_string(wait_ms) : ""}});
-  const request call{.method = "POST",
-                     .target = "/actors/" + args.segment("actor") + "/" + args.segment("message") + query,
-                     .body = read_value(args.text("body")),
-                     .long_answer = waits};
+  request call{.method = "POST",
+               .target = "/actors/" + args.segment("actor") + "/" + args.segment("message") + query,
+               .body = read_value(args.text("body")),
+               .long_answer = waits};
   // A failed command earlier in a pipeline must not become a message with default fields.
   if (args.text("body") == "-" && call.body.find_first_not_of(" \t\r\n") == std::string::npos)
     throw std::invalid_argument{
         "standard input is empty: pass the message as JSON, or {} for default fields"};
-  const auto response = args.send(call);
+  const auto settings = actor_settings(args);
+  auto to = settings.cluster();
+  call.target = settings.scoped(call.target);
+  const auto response = ask(to, call);
   if (response.status == 202)
     throw unanswered{"the command was executed, but no event of --wait-for came within --timeout; "
                      "follow it with `quorate actor events`"};
@@ -54,7 +74,7 @@ int run_actor_call(const invocation& args) {
 }
 
 int run_actor_events(const invocation& args) {
-  const auto settings = args.settings();
+  const auto settings = actor_settings(args);
   auto to = settings.cluster();
   const auto query = parameters({{"from", args.text("--from")}, {"key", args.text("--key")}});
   follow_events(

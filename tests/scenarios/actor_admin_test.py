@@ -237,5 +237,6 @@ class ActorToolsTest(unittest.TestCase):
                    lambda: "reminders has no keyspace" in self.findings().get("actor_placement", ""))
 
     def test_the_wrong_keyspace_is_named(self):
-        for words in ("events", "orders"), ("timers", "--actor=orders"):
-            self.assertIn(b"--keyspace=orders", self.cluster.cli("actor", *words).stderr)
+        self.assertIn(b"--keyspace=orders", self.cluster.cli("actor", "timers", "--actor=orders").stderr)
+        # This command finds the keyspace by itself.
+        self.assertIn(b'"orders" does not exist', self.cluster.cli("actor", "events", "orders").stderr)

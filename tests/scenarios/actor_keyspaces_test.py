@@ -29,6 +29,19 @@ class ActorKeyspacesTest(unittest.TestCase):
         rows = ", ".join(f'{{ name = "{name}", machine = "services" }}' for name in ("seats", "sales"))
         self.assertEqual(self.check_config(f"keyspaces = [{rows}]"), [])
 
+    def test_the_cli_finds_the_keyspace_of_an_actor(self) -> None:
+        seats = 'keyspaces = [{ name = "seats", shards = 2, replicas = 1, machine = "services" }]'
+        cluster = self.enterContext(Cluster(1, settings=seats))
+        [node] = cluster.start(program=STARTER)
+        node.wait_until_stable("seats")
+        wait_until("the enabled commands", lambda: b"pending" not in cluster.cli("actor", "list").stdout)
+        reserved = cluster.cli("--timeout=60s", "actor", "call", "seats", "Reserve",
+                               '{"seat":"A1","buyer":"ada"}')
+        self.assertEqual(reserved.returncode, 0, reserved.stderr)
+        for options in [], ["--keyspace=seats"]:
+            owner = cluster.cli("--timeout=60s", "actor", "call", *options, "seats", "Owner", '{"seat":"A1"}')
+            self.assertEqual(json.loads(owner.stdout), "ada")
+
     def test_the_log_and_the_doctor_name_a_remedy_that_works(self):
         cluster = self.enterContext(Cluster(1, settings=MISTAKEN))
         [node] = cluster.start(program=STARTER)
