@@ -5,6 +5,7 @@
 #include "runtime/cli/verbs.hpp"
 
 #include <algorithm>
+#include <map>
 #include <set>
 
 namespace quorate::cli {
@@ -13,6 +14,8 @@ namespace {
 
 constexpr std::uint64_t runs_per_page_max = 1'000;
 constexpr std::size_t diagnosed_runs_max = 10;  ///< for each workflow and keyspace
+/// From this feature level on, runs with tasks are indexed, and so every node knows the parameter task_waited_ms.
+constexpr std::uint32_t task_index_level = 9;
 
 std::string workflow_arguments(const common& settings, const std::string& workflow) {
   return workflow + (settings.keyspace.empty() ? "" : " --keyspace=" + settings.keyspace);
@@ -34,35 +37,65 @@ void check_stopped_runs(const common& settings, const std::string& workflow, std
   }
 }
 
-bool has_slow_consumer(const std::vector<node_report>& reports, const std::string& keyspace,
-                       const std::string& workflow, std::chrono::milliseconds lag_min) {
+/// What the nodes' figures say about the tasks of one workflow in one keyspace.
+struct task_figures {
+  std::set<std::string> slow_types;               ///< a consumer of these lags by half the allowed delay
+  std::map<std::string, std::int64_t> waited_ms;  ///< the longest wait, by type
+};
+
+task_figures figures_of_tasks(const std::vector<node_report>& reports, const std::string& keyspace,
+                              const std::string& workflow, std::chrono::milliseconds delay_max) {
+  task_figures figures;
+  const auto add_group = [&](const nlohmann::json& group) {
+    for (const auto& consumer : list_of(group, "consumers"))
+      if (text_of(consumer, "actor") == workflow &&
+          consumer.value("lag_ms", std::int64_t{0}) >= delay_max.count() / 2)
+        for (const auto& type : list_of(consumer, "types"))
+          figures.slow_types.insert(type.get<std::string>());
+    for (const auto& entry : list_of(group, "workflows"))
+      if (text_of(entry, "name") == workflow)
+        for (const auto& tasks : list_of(entry, "tasks")) {
+          auto& longest = figures.waited_ms[text_of(tasks, "type")];
+          longest = std::max(longest, tasks.value("waited_ms", std::int64_t{0}));
+        }
+  };
   for (const auto& report : reports)
     for (const auto& group : list_of(report.actors, "groups"))
-      for (const auto& consumer : list_of(group, "consumers"))
-        if (text_of(group, "keyspace") == keyspace && text_of(consumer, "actor") == workflow &&
-            consumer.value("lag_ms", std::int64_t{0}) >= lag_min.count())
-          return true;
-  return false;
+      if (text_of(group, "keyspace") == keyspace)
+        add_group(group);
+  return figures;
 }
 
-/// A consumer that is going to get a task lags by at least the task's age. \pre none lags by nearly `delay_max`
-void check_unserved_tasks(const common& settings, const std::string& workflow,
+/// A consumer that is going to get a task lags by at least the task's age. So the types that have a slow consumer are left
+/// to the check of consumers.
+void check_unserved_tasks(const common& settings, const std::string& workflow, const task_figures& figures,
                           std::chrono::milliseconds delay_max, std::vector<finding>& findings) {
-  const auto waited_ms = std::to_string(std::max<std::int64_t>(delay_max.count(), 1));
-  std::set<std::string> steps;
-  for (const auto& run : fetch_runs(settings, workflow, {{"task_waited_ms", waited_ms}}, runs_per_page_max)) {
-    const auto step = run.value("waiting", nlohmann::json::object());
-    if (steps.size() == diagnosed_runs_max || !steps.insert(text_of(step, "step")).second)
-      continue;
+  const auto waited_ms_min = std::max<std::int64_t>(delay_max.count(), 1);
+  std::set<std::string> named;
+  const auto add = [&](const std::string& type, const std::string& run, std::int64_t waited_ms,
+                       const std::string& step) {
+    if (figures.slow_types.contains(type) || named.size() == diagnosed_runs_max || !named.insert(type).second)
+      return;
     findings.push_back(
         {"workflow_tasks", "",
-         "the run \"" + text_of(run, "key") + "\" of the workflow " + workflow + " has waited for " +
-             span_text(step.value("waited_ms", std::uint64_t{0}) / 1000) + " in " + text_of(step, "step") +
+         run + " of the workflow " + workflow + " has waited for " +
+             span_text(static_cast<std::uint64_t>(waited_ms) / 1000) + " in " + step +
              ", and no worker is going to get that task",
          "Start a worker for this type. If one runs, it has missed the task: run quorate workflow retry " +
              workflow_arguments(settings, workflow) + " --resend with the key.",
          true, settings.keyspace});
+  };
+  const auto runs =
+      fetch_runs(settings, workflow, {{"task_waited_ms", std::to_string(waited_ms_min)}}, runs_per_page_max);
+  for (const auto& run : runs) {
+    const auto step = run.value("waiting", nlohmann::json::object());
+    add(text_of(step, "task_type"), "the run \"" + text_of(run, "key") + "\"",
+        step.value("waited_ms", std::int64_t{0}), text_of(step, "step"));
   }
+  // The list has only the first runs, and the oldest task of each. If it is empty, the figures are out of date.
+  for (const auto& [type, waited_ms] : figures.waited_ms)
+    if (!runs.empty() && waited_ms >= waited_ms_min)
+      add(type, "a run", waited_ms, "perform " + type);
 }
 
 }  // namespace
@@ -139,10 +172,9 @@ std::vector<finding> diagnose_workflows(common settings, const std::vector<node_
     try {
       request();
     } catch (const std::runtime_error& e) {
-      // Below the feature level of workflows there are no runs, and nodes of earlier releases lack a route or a parameter.
+      // Below the feature level of workflows there are no runs, and nodes of earlier releases lack the routes.
       const auto* refusal = dynamic_cast<const refused*>(&e);
-      if (refusal == nullptr ||
-          (refusal->code != not_found && refusal->error != "not_spoken" && refusal->error != "bad_parameter"))
+      if (refusal == nullptr || (refusal->code != not_found && refusal->error != "not_spoken"))
         findings.push_back({"unchecked", "", "the runs of " + subject + " were not checked: " + e.what(),
                             "Run quorate doctor again, as a user who may read them.", true});
     }
@@ -157,8 +189,9 @@ std::vector<finding> diagnose_workflows(common settings, const std::vector<node_
       const auto name = text_of(workflow, "name");
       check("the workflow " + name, [&] {
         check_stopped_runs(settings, name, findings);
-        if (!has_slow_consumer(reports, keyspace, name, delay_max / 2))
-          check_unserved_tasks(settings, name, delay_max, findings);
+        if (source->view.value("level", 0U) >= task_index_level)
+          check_unserved_tasks(settings, name, figures_of_tasks(reports, keyspace, name, delay_max),
+                               delay_max, findings);
       });
     }
   return findings;
