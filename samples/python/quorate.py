@@ -31,6 +31,7 @@ import copy
 import dataclasses
 import errno
 import http.client
+import importlib
 import ipaddress
 import json
 import logging
@@ -321,6 +322,18 @@ def _server_sent_events(response: http.client.HTTPResponse) -> Iterator[dict[str
         elif line in (b"\n", b"\r\n"):
             yield event
             event = {}
+
+
+def _protobuf_as_json(value: Any) -> Any:
+    """The `default` of json.dumps for messages. Only a program that uses Protobuf has imported it."""
+    protobuf = sys.modules.get("google.protobuf.message")
+    if protobuf is None or not isinstance(value, protobuf.Message):
+        raise TypeError(f"a {type(value).__name__} is neither a JSON value nor a Protobuf message")
+    return importlib.import_module("google.protobuf.json_format").MessageToDict(value)
+
+
+def _message_json(value: Any, allow_nan: bool = True) -> str:
+    return json.dumps(value, allow_nan=allow_nan, default=_protobuf_as_json)
 
 
 def _stream_data(event: Mapping[str, str]) -> Any:
@@ -1404,7 +1417,7 @@ class Pool:
     def _call(self, message: str, body: Any, options: str, cancel: threading.Event | None) -> Any:
         path = f"/pools/{_quote(self.name)}/{_quote(message)}"
         options += "&cancel_on_close=true" if cancel else ""
-        payload = json.dumps({} if body is None else body).encode()
+        payload = _message_json({} if body is None else body).encode()
         try:
             return self._run_once(path, options, payload, cancel)
         except _NodeLost as doubt:
@@ -1511,7 +1524,7 @@ class Actor:
         path = self._path(message, {"consistency": "local" if local else None})
         writes = message not in (self._queries or ())
         fields = {"Idempotency-Key": idempotency_key or str(uuid.uuid4())} if writes else {}
-        text = json.dumps({} if body is None else body)
+        text = _message_json({} if body is None else body)
         response = self._cluster._ask("POST", path, text, {**_BUILT_IN, **fields}, writes)
         return self._cluster._parse(response, writes)
 
@@ -1522,7 +1535,7 @@ class Actor:
         Raises Pending if the command was executed, but no event has arrived after `timeout` seconds.
         """
         types, deadline = _event_types(wait_for), time.monotonic() + timeout
-        key, text = idempotency_key or str(uuid.uuid4()), json.dumps({} if body is None else body)
+        key, text = idempotency_key or str(uuid.uuid4()), _message_json({} if body is None else body)
         self._look_up()
         cluster, path = self._cluster, self._path(message, {"wait_for": ",".join(types)})
         # A repeated command would be executed again once a busy group has forgotten its key.
@@ -1664,7 +1677,7 @@ class Workflow:
 
     def start(self, body: Any) -> bool:
         """Starts a run with this input unless its key has one, and returns whether it did."""
-        return bool(self._cluster._json("POST", self._path(""), json.dumps(body))["started"])
+        return bool(self._cluster._json("POST", self._path(""), _message_json(body))["started"])
 
     def signal(self, message: str, body: Any, *, idempotency_key: str | None = None, start: Any = None,
                timeout: float | None = None) -> Any:
@@ -1681,7 +1694,7 @@ class Workflow:
         if not timeout >= 0:
             raise ValueError(f"timeout is {timeout!r}; it must be a number of seconds")
         path = self._path("/signals/" + _quote(message), start=None if start is None else "true")
-        text = json.dumps(body if start is None else {"input": start, "signal": body})
+        text = _message_json(body if start is None else {"input": start, "signal": body})
         sent = _SentSignal(cluster, message, path, text, idempotency_key or str(uuid.uuid4()))
         deadline = time.monotonic() + timeout
         cluster.timeout = min(usual_timeout, max(timeout, _WAIT_SECONDS_MIN))
@@ -1787,7 +1800,7 @@ class Workflow:
 
     def complete(self, token: str, result: Any = None) -> None:
         """Gives a task its result, with the token of any attempt, unless it has an outcome already."""
-        report = json.dumps({"task": token, "result": result}, allow_nan=False)
+        report = _message_json({"task": token, "result": result}, allow_nan=False)
         self._cluster._json("POST", self._path("/tasks"), report)
 
     def fail(self, token: str, reason: str, final: bool = False) -> None:
@@ -1883,7 +1896,7 @@ class _TaskHandler:
             result = self.handler(task)
             if isinstance(result, Coroutine):
                 return result  # The worker refuses it.
-            report = json.dumps({"task": event.task, "result": result}, allow_nan=False)
+            report = _message_json({"task": event.task, "result": result}, allow_nan=False)
         except TaskRejected as rejection:
             report = _failure_report(event.task, str(rejection), final=True)
         except TaskCancelled as cancellation:

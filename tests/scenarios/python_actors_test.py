@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """The Python client's calls, waits and workers, against a scripted node and the order sample."""
 import contextlib
+import importlib
 import json
 import pickle
+import subprocess
 import sys
 import threading
 import unittest
@@ -296,6 +298,28 @@ class OutsideKeyspacesTest(unittest.TestCase):
             wait_until("both events", lambda: len(seen) == 2)
         self.assertEqual([event.type for event in seen], ["bank.Remind", "Reminded"])
         self.assertEqual((seen[1].id, seen[1].key, seen[1].body), (result.id, "zoë &", result.body))
+
+    def test_a_message_may_be_a_protobuf_object(self) -> None:
+        cluster = self.enterContext(Cluster(1, tls=False))
+        subprocess.run(["protoc", f"--python_out={cluster.path}", "bank.proto"],
+                       cwd=ROOT / "tests/scenarios/actor_node", check=True)
+        try:
+            with mock.patch("sys.path", [str(cluster.path), *sys.path]):
+                messages = importlib.import_module("bank_pb2")
+        except ModuleNotFoundError:
+            self.skipTest("it needs the package python3-protobuf")
+        node, = cluster.start(program=BUILD / "tests/scenarios/actor_node/actor_node",
+                              BANK_TIMERS="1", BANK_PAYOUTS="1")
+        client = self.enterContext(quorate.Cluster(node.address, identity=None, patience=TIMEOUT_SECONDS))
+        deposit = messages.Deposit(account="zoë", amount=7)
+        self.assertEqual(client.actor("bank").call("Deposit", deposit)["amount"], deposit.amount)
+        remind = messages.Remind(account="zoë", after_ms=1)
+        self.assertEqual(client.actor("reminders").call_and_wait("Remind", remind, "Reminded").key, "zoë")
+        payouts = client.workflow("payout")
+        payouts.start(deposit)
+        payouts.signal("GetBalance", messages.GetBalance(account="zoë"))
+        self.assertEqual(int(payouts.result("zoë", TIMEOUT_SECONDS)), deposit.amount)
+        self.assertRaisesRegex(TypeError, "nor a Protobuf", payouts.start, object())
 
     def test_a_dead_letter_is_retried_for_its_consumer_with_its_id(self) -> None:
         def fail_once(event: quorate.Event) -> None:
