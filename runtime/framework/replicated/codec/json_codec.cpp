@@ -76,6 +76,23 @@ bool detail::register_message_name(std::string (*name)(), const inspected_type* 
   return true;
 }
 
+std::vector<detail::inspected_type> detail::stored_types_named(const std::string& name) {
+  if (const auto type = describe_caf_type(caf::query_type_id(name)))
+    return {*type};
+  std::vector<inspected_type> types;
+  for (const auto& [name_of, type] : registered_types())
+    if (type != nullptr && name_of() == name)
+      types.push_back(*type);
+  return types;
+}
+
+std::optional<std::string> detail::registered_name(const inspected_type* type) {
+  for (const auto& [name_of, registered] : registered_types())
+    if (registered == type)
+      return name_of();
+  return std::nullopt;
+}
+
 std::string message_from_json(const google::protobuf::Message& prototype, std::string_view json) {
   const std::unique_ptr<google::protobuf::Message> message{prototype.New()};
   const auto parsed = google::protobuf::util::JsonStringToMessage(std::string{json}, message.get());

@@ -155,13 +155,19 @@ std::optional<struct_json> struct_to_json(const inspected_type& type, std::strin
   // The type's constructor and `inspect` are the user's code.
   try {
     const auto object = make_inspected(type);
-    json_builder out;
-    if (!decode_inspected(bytes, type.load, object.get(), {}) || !type.save(out, object.get()))
+    if (!decode_inspected(bytes, type.load, object.get(), {}))
       return std::nullopt;
-    return out.result();
+    return inspected_to_json(type, object.get());
   } catch (...) {
     return std::nullopt;
   }
+}
+
+std::optional<struct_json> inspected_to_json(const inspected_type& type, const void* object) try {
+  json_builder out;
+  return type.save(out, object) ? std::optional{out.result()} : std::nullopt;
+} catch (...) {
+  return std::nullopt;
 }
 
 }  // namespace quorate::detail

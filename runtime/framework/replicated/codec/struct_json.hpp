@@ -11,11 +11,18 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace quorate::detail {
 
 /// Returns nothing if CAF has no type with this ID.
 [[nodiscard]] std::optional<inspected_type> describe_caf_type(caf::type_id_t id);
+
+/// Returns the structs and basic types that `stored_message_to_json` may use for this `message_name`.
+[[nodiscard]] std::vector<inspected_type> stored_types_named(const std::string& name);
+
+/// Returns the `message_name` of a type, or nothing if the program never uses one for it.
+[[nodiscard]] std::optional<std::string> registered_name(const inspected_type* type);
 
 /// Returns a default-constructed object.
 [[nodiscard]] std::shared_ptr<void> make_inspected(const inspected_type& type);
@@ -36,6 +43,9 @@ struct struct_json {
 
 /// Returns nothing if the bytes are malformed.
 [[nodiscard]] std::optional<struct_json> struct_to_json(const inspected_type& type, std::string_view bytes);
+
+/// The same for an object of that type. Returns nothing if its `inspect` fails.
+[[nodiscard]] std::optional<struct_json> inspected_to_json(const inspected_type& type, const void* object);
 
 /// Returns the encoded value. Throws std::invalid_argument with the path of a wrong field.
 /// \pre The depth of `document` is limited, because it decides that of the stack.

@@ -4,6 +4,7 @@
 #include "runtime/encoding/base64.hpp"
 #include "runtime/encoding/number.hpp"
 #include "runtime/framework/replicated/codec/json_codec.hpp"
+#include "runtime/framework/replicated/codec/json_deserializer.hpp"
 #include "runtime/framework/replicated/codec/struct_json.hpp"
 
 #include <nlohmann/json.hpp>
@@ -14,7 +15,6 @@
 #include <limits>
 #include <map>
 #include <stdexcept>
-#include <typeinfo>
 #include <vector>
 
 namespace quorate::detail {
@@ -23,7 +23,7 @@ namespace {
 
 /// CAF's own JSON reader ignores unknown fields. CAF calls some of these functions from `noexcept` ones, so they
 /// report wrong input by returning false.
-class struct_json_reader final : public caf::deserializer {
+class struct_json_reader final : public json_deserializer {
 public:
   using json = nlohmann::json;
   using type_list = caf::span<const caf::type_id_t>;
@@ -45,13 +45,13 @@ public:
            why_;
   }
 
-  bool omits(caf::string_view name) {
+  bool omits(caf::string_view name) override {
     if (objects_.back().place->value->contains(to_string(name)))
       return false;
     objects_.back().fields.push_back(to_string(name));
     return true;
   }
-  bool read(google::protobuf::Message& message) try {
+  bool read(google::protobuf::Message& message) override try {
     return decode_protobuf(message_from_json(message, take().dump()), message);
   } catch (const std::invalid_argument& e) {
     return fail(std::string{"is wrong: "} + e.what());
@@ -277,22 +277,7 @@ private:
   std::string why_ = "repeats a key, or has a value that its type does not allow";
 };
 
-/// This also runs for each field of a stored struct, so it avoids the cost of a dynamic_cast that fails.
-struct_json_reader* as_json_reader(caf::deserializer& in) {
-  return typeid(struct_json_reader) == typeid(in) ? dynamic_cast<struct_json_reader*>(&in) : nullptr;
-}
-
 }  // namespace
-
-bool json_omits(caf::deserializer& in, caf::string_view field) {
-  auto* reader = as_json_reader(in);
-  return reader != nullptr && reader->omits(field);
-}
-
-std::optional<bool> inspect_as_json(caf::deserializer& in, google::protobuf::Message& message) {
-  auto* reader = as_json_reader(in);
-  return reader == nullptr ? std::nullopt : std::optional{reader->read(message)};
-}
 
 std::string struct_from_json(const inspected_type& type, const nlohmann::json& document) {
   struct_json_reader::trials tried;

@@ -3,12 +3,14 @@
 #include "actors/wording.hpp"
 #include "runtime/encoding/varint.hpp"
 #include "runtime/framework/replicated/codec/inspected_type.hpp"
+#include "runtime/framework/replicated/codec/json_deserializer.hpp"
 #include "runtime/framework/replicated/codec/struct_format.hpp"
 #include "runtime/framework/replicated/codec/value_codec.hpp"
 
 #include <algorithm>
 #include <bit>
 #include <limits>
+#include <typeinfo>
 #include <vector>
 
 namespace quorate::detail {
@@ -246,6 +248,11 @@ private:
   std::string missing_;  ///< the field of `fault_`
 };
 
+/// This also runs for each field of a stored struct, so it avoids the cost of a dynamic_cast that fails.
+json_deserializer* as_json_deserializer(caf::deserializer& in) {
+  return typeid(struct_reader) == typeid(in) ? nullptr : dynamic_cast<json_deserializer*>(&in);
+}
+
 }  // namespace
 
 bool decode_inspected(std::string_view bytes, bool (*load)(caf::deserializer&, void*), void* value) {
@@ -260,6 +267,16 @@ bool decode_inspected(std::string_view bytes, bool (*load)(caf::deserializer&, v
   if (options.cause != nullptr)
     *options.cause = reader.cause();
   return false;
+}
+
+bool json_omits(caf::deserializer& in, caf::string_view field) {
+  auto* reader = as_json_deserializer(in);
+  return reader != nullptr && reader->omits(field);
+}
+
+std::optional<bool> inspect_as_json(caf::deserializer& in, google::protobuf::Message& message) {
+  auto* reader = as_json_deserializer(in);
+  return reader == nullptr ? std::nullopt : std::optional{reader->read(message)};
 }
 
 bool keeps_default(caf::deserializer& in, caf::string_view field) {
