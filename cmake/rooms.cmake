@@ -214,13 +214,13 @@ set_source_files_properties("${console_source}" PROPERTIES SKIP_UNITY_BUILD_INCL
 quorate_compiled_in(server_library runtime/server)
 target_sources(${server_library} PRIVATE "${console_source}")
 
-# Nodes serve the manual's OpenAPI description.
+# Nodes serve the manual's OpenAPI description, which pages/openapi.cpp completes.
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS docs/openapi.json)
 file(READ "${PROJECT_SOURCE_DIR}/docs/openapi.json" openapi)
 set(openapi_source "${PROJECT_BINARY_DIR}/generated/runtime/edges/http/pages/openapi_text.cpp")
 file(CONFIGURE OUTPUT "${openapi_source}" @ONLY CONTENT [[#include <string>
 namespace quorate::pages {
-std::string openapi_text() { return R"json(@openapi@)json"; }
+std::string written_openapi_text() { return R"json(@openapi@)json"; }
 }
 ]])
 set_source_files_properties("${openapi_source}" PROPERTIES

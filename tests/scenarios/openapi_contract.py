@@ -1,10 +1,13 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Validates HTTP responses against docs/openapi.json."""
+"""Validates HTTP responses against the OpenAPI document that a node serves."""
+import collections
+import functools
 import json
 import re
 import sys
+from typing import Any
 
-from cluster import ROOT
+from cluster import Cluster
 
 try:
     import jsonschema
@@ -15,26 +18,45 @@ except ImportError:
 
 
 def as_strict_json_schema(part):
-    """Translates OpenAPI's `nullable`, and forbids the fields that are not described."""
+    """Translates `nullable` and `x-prefixItems`, and forbids the fields that are not described."""
     if part.get("nullable"):
         part["type"] = [part["type"], "null"]
-    if "properties" in part:
+    if "x-prefixItems" in part:
+        part["items"] = part["x-prefixItems"]
+    if "properties" in part and part.get("additionalProperties") is not True:
         part["additionalProperties"] = False
     return part
 
 
-DOCUMENT = json.loads((ROOT / "docs/openapi.json").read_text(), object_hook=as_strict_json_schema)
+def parse_document(text: bytes) -> dict[str, Any]:
+    return json.loads(text, object_hook=as_strict_json_schema)
 
 
-def validate(value, schema):
-    jsonschema.Draft4Validator({"allOf": [schema], "components": DOCUMENT["components"]}).validate(value)
+class BuiltInDocument(collections.UserDict):
+    """The document of a node without actors, which is started at the first use."""
+
+    def __init__(self) -> None:
+        pass
+
+    @functools.cached_property
+    def data(self) -> dict[str, Any]:
+        with Cluster(1, tls=False) as cluster:
+            return parse_document(cluster.start()[0].ok("GET", "/openapi.json").body)
 
 
-def check_schemas():
-    for schema in DOCUMENT["components"]["schemas"].values():
+DOCUMENT = BuiltInDocument()
+
+
+def validate(value, schema, document=DOCUMENT):
+    jsonschema.Draft4Validator({"allOf": [schema], "components": document["components"]}).validate(value)
+
+
+def check_schemas(document=DOCUMENT):
+    for name, schema in document["components"]["schemas"].items():
+        assert re.fullmatch(r"[a-zA-Z0-9._-]+", name), name
         jsonschema.Draft4Validator.check_schema(schema)
-    used = set(re.findall(r"#/components/schemas/(\w+)", json.dumps(DOCUMENT)))
-    unmatched = used ^ set(DOCUMENT["components"]["schemas"])
+    used = set(re.findall(r"#/components/schemas/([\w.-]+)", json.dumps(dict(document))))
+    unmatched = used ^ set(document["components"]["schemas"])
     assert not unmatched, f"unused or undefined schemas: {unmatched}"
 
 
@@ -45,9 +67,9 @@ def route_of(target):
     return min(routes, key=lambda route: route.count("{"))
 
 
-def read_checked(operation, response):
+def read_checked(operation, response, document=DOCUMENT):
     """Validates an http.client response. Returns its JSON, its bytes, or a stream's first event."""
-    described = (DOCUMENT["components"]["responses"]["Error"] if response.status >= 400
+    described = (document["components"]["responses"]["Error"] if response.status >= 400
                  else operation["responses"][str(response.status)])
     for name, header in described.get("headers", {}).items():
         value = response.headers[name]
@@ -64,5 +86,5 @@ def read_checked(operation, response):
         value = json.loads(next(line for line in response if line.startswith(b"data:"))[5:])
     else:
         value = json.load(response)
-    validate(value, content.get("x-event-data", content["schema"]))
+    validate(value, content.get("x-event-data", content["schema"]), document)
     return value

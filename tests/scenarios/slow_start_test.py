@@ -9,11 +9,12 @@ import time
 import unittest
 
 from backup_rig import WAIT, create_keyspace
-from cluster import ROOT, TIMEOUT_SECONDS, Cluster, preloading, timed, wait_until
+from cluster import TIMEOUT_SECONDS, Cluster, preloading, timed, wait_until
 from damaged_state_test import SHORT_LOG, fill, truncate_log
 from etcd_json import Gateway
 from etcd_mode_readiness_test import Supervisor
 from grpc_client import Channel, GrpcError
+from openapi_contract import DOCUMENT
 from recovery_test import force_new_epoch, put, wait_until_fenced
 
 UNAVAILABLE = 14
@@ -147,7 +148,7 @@ class Repair(unittest.TestCase):
     def responses(self, node, headers):
         """The status of each route, and the code of some calls on the etcd port."""
         found = {}
-        for pattern, operations in json.loads((ROOT / "docs/openapi.json").read_text())["paths"].items():
+        for pattern, operations in DOCUMENT["paths"].items():
             path = re.sub(r"{\w+}", "1", re.sub(r"^/keyspaces/{\w+}", "/keyspaces/users", pattern))
             for method in sorted(operations.keys() & {"get", "put", "post", "delete"}):
                 # These would stream the state of the intact node.

@@ -12,3 +12,8 @@ quorate_compile_quickly(fragile_node)
 add_executable(fragile_checkout fragile_checkout.cpp)
 target_link_libraries(fragile_checkout PRIVATE quorate::quorate quorate::program)
 quorate_compile_quickly(fragile_checkout)
+
+quorate_proto(kinds_sources "${CMAKE_CURRENT_SOURCE_DIR}/kinds.proto")
+add_executable(kinds_node kinds.cpp ${kinds_sources})
+target_link_libraries(kinds_node PRIVATE quorate::quorate quorate::program)
+quorate_compile_quickly(kinds_node)

@@ -6,10 +6,12 @@
 #include "runtime/edges/http/json_text.hpp"
 #include "runtime/edges/http/pages/json_body.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
+#include "runtime/encoding/utf8.hpp"
 #include "runtime/framework/effects/workflow_requests.hpp"
 #include "runtime/framework/host/actor_host.hpp"
 #include "runtime/framework/replicated/codec/json_codec.hpp"
 #include "runtime/framework/replicated/codec/struct_json.hpp"
+#include "runtime/framework/replicated/codec/type_shape.hpp"
 
 namespace quorate::pages {
 
@@ -90,6 +92,14 @@ bool is_workflow_request(const replicated_actor& actor, const message_handler& h
 bool is_json_callable(const message_handler& handler) {
   return (handler.prototype != nullptr || handler.message_type != nullptr) &&
          (has_json_form(handler.response_name) || handler.response_type != nullptr);
+}
+
+void add_response_type(nlohmann::ordered_json& message, const message_handler& handler) {
+  if (has_json_form(handler.response_name) || handler.response_type == nullptr)
+    return;
+  // Only the names of requests are checked when the program starts.
+  if (auto name = detail::readable_type_name(*handler.response_type); encoding::is_well_formed_utf8(name))
+    message["response_type"] = std::move(name);
 }
 
 std::variant<const message_handler*, http_answer>

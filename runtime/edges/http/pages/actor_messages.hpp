@@ -7,6 +7,8 @@
 #include "runtime/edges/http/http_page.hpp"
 #include "runtime/framework/replicated/actor_definition.hpp"
 
+#include <nlohmann/json_fwd.hpp>
+
 namespace quorate::pages {
 
 inline constexpr std::size_t json_error_bytes_max = 300;
@@ -25,6 +27,9 @@ inline constexpr std::size_t json_error_bytes_max = 300;
 [[nodiscard]] std::optional<http_answer> refusal_before_joining(const edge_backend& node);
 
 [[nodiscard]] bool is_json_callable(const message_handler& handler);
+
+/// Adds "response_type" to the description of a message whose "response" is only "struct".
+void add_response_type(nlohmann::ordered_json& message, const message_handler& handler);
 
 /// Returns the handler of a message that clients may send as JSON, or the error. `kind` is "actor", "pool" or "workflow".
 [[nodiscard]] std::variant<const message_handler*, http_answer>

@@ -28,13 +28,15 @@ page_result get_actors(const page_request&, const edge_backend& node) {
   for (const auto& actor : actors) {
     auto messages = nlohmann::ordered_json::array();
     for (const auto& handler : actor.handlers)
-      if (!handler.is_internal && !is_workflow_request(actor, handler))
+      if (!handler.is_internal && !is_workflow_request(actor, handler)) {
         messages.push_back(
             {{"name", handler.name},
              {"kind", handler.is_query ? "query" : "command"},
              {"response", handler.response_name},
              {"json", is_json_callable(handler)},
              {"enabled", handler.is_query || actor_host::is_enabled(*rows, actor.name, handler.name)}});
+        add_response_type(messages.back(), handler);
+      }
     list.push_back({{"name", actor.name},
                     {"version", actor.version},
                     {"enabled_version", actor_host::enabled_version(*rows, actor.name).value_or(0)},

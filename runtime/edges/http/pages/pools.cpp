@@ -42,11 +42,13 @@ nlohmann::ordered_json pool_node_json(const pool_wire::Survey::Node& node, bool 
 
 nlohmann::ordered_json pool_messages_json(const pool_interface& pool) {
   auto messages = nlohmann::ordered_json::array();
-  for (const auto& handler : pool.messages.handlers)
+  for (const auto& handler : pool.messages.handlers) {
     messages.push_back({{"name", handler.name},
                         {"response", handler.response_name},
                         {"json", is_json_callable(handler)},
                         {"idempotent", pool.is_idempotent(handler.name)}});
+    add_response_type(messages.back(), handler);
+  }
   return messages;
 }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Compares docs/openapi.json with the tables of routes and errors. tests/scenarios/openapi_test.py checks the
+// Compares the OpenAPI document with the tables of routes and errors. tests/scenarios/openapi_test.py checks the
 // responses.
 #include "runtime/edges/http/pages/pages.hpp"
 #include "tests/source_dir.hpp"
@@ -7,10 +7,10 @@
 #include <doctest/doctest.h>
 #include <nlohmann/json.hpp>
 
+#include <algorithm>
 #include <fstream>
 #include <map>
 #include <set>
-#include <sstream>
 
 namespace quorate::openapi_test {
 
@@ -36,13 +36,27 @@ void check_operation(const http_page& page, const nlohmann::json& operation) {
 
 }  // namespace
 
-TEST_CASE("a node serves docs/openapi.json") {
-  std::ostringstream kept;
-  kept << std::ifstream{testing::source_dir() + "/docs/openapi.json"}.rdbuf();
-  CHECK((kept.str() == pages::openapi_text()));
+TEST_CASE("a node serves docs/openapi.json, and generates the copies of its routes in keyspaces") {
+  auto written = nlohmann::json::parse(std::ifstream{testing::source_dir() + "/docs/openapi.json"});
+  auto served = nlohmann::json::parse(pages::openapi_text());
+  for (const auto& [path, operations] : written.at("paths").items()) {
+    for (auto& operation : operations)
+      operation.erase("x-in-keyspace");
+    // A shard's snapshot has a handler of its own.
+    if (const auto copy = "/keyspaces/{keyspace}" + path; path != "/snapshot")
+      served.at("paths").erase(copy);
+  }
+  CHECK(nlohmann::json::diff(written, served).dump() == "[]");
 }
 
-TEST_CASE("docs/openapi.json has exactly the node's routes and parameters") {
+TEST_CASE("the OpenAPI document needs the right of the list of actors, because it has their types") {
+  const auto right_at = [](std::string_view path) {
+    return std::ranges::find(http_pages(), path, &http_page::path)->right;
+  };
+  CHECK((right_at("/openapi.json") == right_at("/actors")));
+}
+
+TEST_CASE("the OpenAPI document has exactly the node's routes and parameters") {
   const std::map<std::string, http_method> methods{{"get", http_method::get},
                                                    {"put", http_method::put},
                                                    {"post", http_method::post},
