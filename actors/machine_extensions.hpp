@@ -6,6 +6,7 @@
 #include "actors/state_machine.hpp"
 
 #include <optional>
+#include <string>
 
 namespace quorate {
 
@@ -31,6 +32,10 @@ public:
   [[nodiscard]] virtual bool runs_actors() const { return false; }
   /// Whether the command is for them, and so needs command::time_ms.
   [[nodiscard]] virtual bool needs_time(const command_view& /*command*/) const { return false; }
+  /// If the command's body has a trace context, in which a retry may differ: the body without it.
+  [[nodiscard]] virtual std::optional<std::string> without_trace(const command_view& /*command*/) const {
+    return std::nullopt;
+  }
 
   /// Whether the machine consists of Quorate's own code only, which a change of the program does not affect.
   [[nodiscard]] virtual bool is_built_in() const { return false; }

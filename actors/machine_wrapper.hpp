@@ -69,6 +69,9 @@ public:
   [[nodiscard]] bool needs_time(const command_view& command) const override {
     return extensions_.needs_time(command);
   }
+  [[nodiscard]] std::optional<std::string> without_trace(const command_view& command) const override {
+    return extensions_.without_trace(command);
+  }
   [[nodiscard]] bool is_built_in() const override { return extensions_.is_built_in(); }
   [[nodiscard]] bool is_quick(const command_view& command) const override {
     return extensions_.is_quick(command);

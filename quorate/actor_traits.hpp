@@ -170,6 +170,8 @@ template <class Class>
 using signals_member = typename Class::signals;
 template <class Class>
 using split_member = typename Class::split;
+template <class Class>
+using stored_member = typename Class::stored;
 
 template <template <class> class Member, class Class>
 using member_messages = decltype(declared_list<messages, Member, Class>());

@@ -68,6 +68,9 @@ struct request_options {
   std::optional<run_start> start = {};
   /// Of an awaited_signal: how long to wait once the run has the signal. From 1 ms to 365 days.
   std::chrono::milliseconds response_timeout = std::chrono::seconds{30};
+  /// Of a command or a pool's call: a W3C header. If it is sampled, the handlers that follow get spans in that trace. All nodes
+  /// must support feature level 9.
+  std::string traceparent = {};
 };
 
 /// The second argument of a handler for the events of a replicated actor.
@@ -87,6 +90,8 @@ struct event_info {
   std::string token = {};
   std::string progress =
       {};  ///< of a task from `serve_tasks`: what the last heartbeat of an earlier attempt has reported
+  std::string traceparent =
+      {};  ///< the W3C header for the worker's own spans, if the publishing handler was traced
 };
 
 /// Settings of `cluster_access::follow`.

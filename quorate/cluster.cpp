@@ -10,6 +10,7 @@
 #include "runtime/access/rules.hpp"
 #include "runtime/client/in_process_backend.hpp"
 #include "runtime/embed/local_cluster.hpp"
+#include "runtime/framework/host/actor_meter.hpp"
 #include "runtime/framework/workflows/workflow_definition.hpp"
 #include "runtime/machines/actor_machine.hpp"
 #include "runtime/setup/pools_of_spec.hpp"
@@ -67,6 +68,14 @@ std::uint64_t program_id_of(const std::vector<replicated_actor>& actors, std::ui
   return id | 1U;
 }
 
+/// Its handlers log to stderr.
+machine_factory logging_machine(std::vector<replicated_actor> actors) {
+  auto meters = std::make_shared<actor_meters>(actors);
+  meters->outlet->connect(
+      {[](const std::string& line) { std::fprintf(stderr, "quorate: %s\n", line.c_str()); }});
+  return actor_machine(std::move(actors), {}, std::move(meters));
+}
+
 }  // namespace
 
 cluster::cluster(caf::actor_system& system, const cluster_options& options,
@@ -112,7 +121,7 @@ cluster::cluster(cluster_program program, const local_options* internals, caf::a
                                           .more_awaited_keyspaces = keyspaces_});
   connect(backend_, options.handles, seed);
   settings.program = program_id_of(actors, 0);
-  settings.make_machine = actor_machine(std::move(actors));
+  settings.make_machine = logging_machine(std::move(actors));
   nodes_ = std::make_unique<local_cluster>(system, spec, std::move(settings));
   for (const auto node : nodes_->nodes())
     backend_->attach(node.value - 1, nodes_->client_service_of(node));
@@ -150,7 +159,7 @@ void cluster::set_program(int node, std::vector<replicated_actor> actors, std::u
   if (const auto failed = check_actors(actors))
     throw std::invalid_argument{failed->message};
   const auto id = program_id_of(actors, release);
-  nodes_->set_program(id_of(node), actor_machine(std::move(actors)), id);
+  nodes_->set_program(id_of(node), logging_machine(std::move(actors)), id);
 }
 
 void cluster::stop_cleanly(int node) {

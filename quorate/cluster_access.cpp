@@ -7,6 +7,7 @@
 #include "runtime/framework/handles/event_reader.hpp"
 #include "runtime/framework/handles/handle_actor.hpp"
 #include "runtime/framework/replicated/pool_interface.hpp"
+#include "runtime/framework/replicated/trace_link.hpp"
 #include "runtime/shards/shard_scope.hpp"
 
 #include <caf/scheduled_actor.hpp>
@@ -31,6 +32,14 @@ request_options options_of_wait(const event_wait& wait, const actor_request& req
 
 }  // namespace
 
+actor_request detail::traced_as_in(actor_request request, const caf::message& message) {
+  if (message.size() < 2 || !message.match_element<request_options>(1))
+    return request;
+  if (const auto context = read_traceparent(message.get_as<request_options>(1).traceparent))
+    request.body = with_trace(request.body, trace_link::of(*context));
+  return request;
+}
+
 actor_request detail::apply_options(actor_request request, const caf::message& message) {
   if (message.size() < 2)
     return request;
@@ -45,6 +54,8 @@ actor_request detail::apply_options(actor_request request, const caf::message& m
     throw std::invalid_argument{"request_options::idempotency_key may have 255 bytes"};
   if (options.start)
     request = starting_with(std::move(request), options.start->type, options.start->body);
+  if (!request.is_query)
+    request = traced_as_in(std::move(request), message);
   request.linearizable = !options.local;
   if (!request.is_query)
     request.idempotency = options.idempotency_key;
@@ -162,6 +173,7 @@ caf::actor cluster_access::find_or_spawn_pool(const std::string& name, std::set<
                                     .requests_max = registry_->options.requests_max,
                                     .bytes_max = registry_->options.bytes_max,
                                     .make_error = &detail::to_error,
+                                    .options_type = caf::type_id_v<request_options>,
                                     .calls_pool = true,
                                     .stop = stop});
   return handle;

@@ -66,6 +66,18 @@ struct dead_letter {
   std::optional<std::string> consumer = {};  ///< of an event; `actor` and `key` are then its publisher
 };
 
+/// Selects keys for `cluster_access::list_entities`.
+struct entity_filter {
+  std::string prefix = {};    ///< the user needs `read` for all keys with it
+  std::string from = {};      ///< entity_page::next
+  std::uint32_t limit = 100;  ///< from 1 to 1,000
+};
+
+struct entity_page {
+  std::vector<std::string> keys;  ///< ascending
+  std::optional<std::string> next = {};
+};
+
 /// The timers and messages of one group.
 struct actor_backlog {
   std::uint64_t timers = 0;
@@ -322,6 +334,16 @@ public:
   caf::expected<awaited_event> call_and_wait(const Handle& handle, Message message, event_wait wait) {
     return await<awaited_event>(with_wait(handle), std::move(message), std::move(wait));
   }
+
+  /// Returns a page of the keys for which the actor has anything in `state.entity()`, from all shards. It blocks like `call`, and
+  /// needs nodes that support feature level 9.
+  template <class Class>
+  [[nodiscard]] caf::expected<entity_page> list_entities(const std::string& name,
+                                                         const entity_filter& filter = {}) {
+    return list_entities(name, keyspace_for<Class>(), filter);
+  }
+  [[nodiscard]] caf::expected<entity_page> list_entities(const std::string& name, const std::string& keyspace,
+                                                         const entity_filter& filter);
 
   /// Sends a query without a key to each shard of the actor, and returns the responses in the order of the shards. Each
   /// is linearizable on its own. It blocks like `call`.

@@ -5,6 +5,7 @@
 #include "runtime/framework/effects/event_table.hpp"
 #include "runtime/framework/effects/workflow_requests.hpp"
 #include "runtime/framework/handles/event_reader.hpp"
+#include "runtime/framework/replicated/trace_link.hpp"
 #include "runtime/shards/shard_scope.hpp"
 
 #include <caf/event_based_actor.hpp>
@@ -36,6 +37,8 @@ event_reader_setup reader_of(std::shared_ptr<backend> connection, const std::str
                     epoch};
     info.time += std::chrono::milliseconds{is_retry ? retried.time_ms() : event.time_ms()};
     info.position = event.position();
+    if (!event.trace().empty())
+      info.traceparent = trace_link::traceparent(event.trace());
     if (event.has_task()) {
       info.id = task_id(event.task().ticket());
       info.attempt = event.task().ticket().attempt() + 1;

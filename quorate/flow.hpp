@@ -271,6 +271,12 @@ public:
     return results_of<Result>(steps_.interrupted_outcomes());
   }
 
+  /// As state::log. It writes the line when the run first gets here, and not in later replays.
+  template <class... Parts>
+  void log(const Parts&... parts) const {
+    if (steps_.is_past_journal())
+      steps_.log(detail::log_text(parts...));
+  }
   /// Sets a text of up to 1,024 bytes that clients see with the run, such as "unpaid".
   void set_status(std::string_view text) { steps_.set_status(text); }
   /// Sets a value of up to 16 KiB that `show_run` returns. Below feature level 9, it does nothing.

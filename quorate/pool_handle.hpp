@@ -15,6 +15,9 @@
 
 namespace quorate::detail {
 
+/// Adds the trace of the message's request_options, if it has any.
+[[nodiscard]] actor_request traced_as_in(actor_request request, const caf::message& message);
+
 template <class Pool, class Message>
 inline constexpr bool is_idempotent = [] {
   if constexpr (requires { typename Pool::idempotent; })
@@ -59,7 +62,7 @@ struct pool_handle<Pool, caf::typed_actor<caf::result<Responses>(Messages)...>> 
 
   static std::vector<handle_operation> operations(const std::string& pool) {
     return {{caf::type_id_v<Messages>,
-             [pool](const caf::message& m) { return encode(pool, m.get_as<Messages>(0)); },
+             [pool](const caf::message& m) { return traced_as_in(encode(pool, m.get_as<Messages>(0)), m); },
              &decode<Responses>, is_idempotent<Pool, Messages>}...};
   }
 

@@ -48,7 +48,8 @@ make_pool_worker(const std::string& name, const std::string& workflow, const std
         context.cluster().serve_tasks<Flow, Task, result>(workflow, name, dispatcher{self}, options);
         return {[](const std::string& text) { return text; },
                 [=](const Task& task, const event_info& info) -> caf::result<result> {
-                  return self->delegate(target, to_call(task, info));
+                  return self->delegate(with_options(target), to_call(task, info),
+                                        request_options{.traceparent = info.traceparent});
                 },
                 [self](const subscription_ended& ended) { self->quit(ended.reason); }};
       };

@@ -11,6 +11,7 @@
 //     using internal = quorate::messages<Expire>;                   // optional: only timers and actors send these
 //     using asked = quorate::messages<Get>;                         // optional: queries for state::ask
 //     using split = quorate::split_rules<...>;                      // optional: see quorate/split.hpp
+//     using stored = quorate::stored_types<...>;                    // optional: see quorate/stored.hpp
 //   };
 //   auto visits = quorate::replicate<counter, Add, Get>("visits");
 //
@@ -32,6 +33,7 @@
 #include "quorate/codec.hpp"
 #include "quorate/split.hpp"
 #include "quorate/state.hpp"
+#include "quorate/stored.hpp"
 #include "runtime/framework/replicated/actor_definition.hpp"
 #include "runtime/framework/replicated/actor_request.hpp"
 
@@ -88,6 +90,7 @@ public:
     const auto shared = std::make_shared<const Class>(std::move(instance));
     keyspace = keyspace_of_actor<Class>();
     splits = detail::declared_list<split_rules, detail::split_member, Class>().rules();
+    stored = detail::declared_list<stored_types, detail::stored_member, Class>().describe();
     (add_unless_internal<Messages>(shared), ...);
     add_internal(shared, detail::member_messages<detail::internal_member, Class>{});
     add_asked(shared, detail::member_messages<detail::asked_member, Class>{});

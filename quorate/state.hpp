@@ -263,6 +263,14 @@ public:
   /// same on all replicas. For a `reply` or an `undelivered`, it is the actor that was addressed.
   [[nodiscard]] caller_info caller() const { return effects_of(call_).caller(); }
 
+  /// Writes these strings and numbers as one line of up to 1,024 bytes, with the actor, the key and the trace ID, to the log of one node.
+  /// That happens at most once, also if the handler then throws. It changes no state, so a release may add and remove calls.
+  template <class... Parts>
+  void log(const Parts&... parts) const {
+    if (call_.effects != nullptr)
+      call_.effects->log(call_, detail::log_text(parts...));
+  }
+
   /// The key of the message. For a timer or an `undelivered`, the key of the handler that caused it. Rejects a
   /// message that has none.
   [[nodiscard]] std::string_view key() const {

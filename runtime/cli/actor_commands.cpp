@@ -28,23 +28,6 @@ int run_actor_list(const invocation& args) {
   return done;
 }
 
-/// Without --keyspace, it selects that of the actor's class, unless group 0 still has data of the actor and so accepts it.
-common actor_settings(const invocation& args) {
-  auto settings = args.settings();
-  if (!settings.keyspace.empty())
-    return settings;
-  auto to = settings.cluster();
-  // The next request reports any error, and a user may be allowed to call an actor but not to list them.
-  const auto response = to.ask({"GET", "/actors"});
-  if (response.status != 200)
-    return settings;
-  const auto page = parse_object(response.body);
-  for (const auto& actor : list_of(page, "actors"))
-    if (text_of(actor, "name") == args.text("actor") && actor.value("needs_keyspace", false))
-      settings.keyspace = text_of(actor, "keyspace");
-  return settings;
-}
-
 int run_actor_call(const invocation& args) {
   const auto waits = args.has("--wait-for");
   if (waits && args.text("--wait-for").empty())
@@ -88,6 +71,22 @@ int run_actor_events(const invocation& args) {
 }
 
 }  // namespace
+
+common actor_settings(const invocation& args) {
+  auto settings = args.settings();
+  if (!settings.keyspace.empty())
+    return settings;
+  auto to = settings.cluster();
+  // The next request reports any error, and a user may be allowed to call an actor but not to list them.
+  const auto response = to.ask({"GET", "/actors"});
+  if (response.status != 200)
+    return settings;
+  const auto page = parse_object(response.body);
+  for (const auto& actor : list_of(page, "actors"))
+    if (text_of(actor, "name") == args.text("actor") && actor.value("needs_keyspace", false))
+      settings.keyspace = text_of(actor, "keyspace");
+  return settings;
+}
 
 void add_actor_commands(command& root) {
   auto& actor = root.add("actor", "List, call and inspect replicated actors", "quorate actor list");

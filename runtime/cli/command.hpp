@@ -117,6 +117,7 @@ void add_key_commands(command& root);
 void add_log_commands(command& root);
 void add_actor_commands(command& root);
 void add_effect_commands(command& actor);
+void add_entity_commands(command& root);
 void add_workflow_commands(command& root);
 void add_pool_commands(command& root);
 void add_program_commands(command& root);
@@ -138,5 +139,8 @@ void add_completion_command(command& root);
 
 /// Returns the non-empty parts of `text` between the characters of `separators`.
 [[nodiscard]] std::vector<std::string> split_words(std::string_view text, std::string_view separators = " ");
+
+/// Without --keyspace, it selects that of the actor's class, unless group 0 still has data of the actor and so accepts it.
+[[nodiscard]] common actor_settings(const invocation& args);
 
 }  // namespace quorate::cli

@@ -84,26 +84,42 @@ std::string step_outcome_text(const nlohmann::json& step) {
   return text.empty() ? "ok" : text;
 }
 
+std::string step_messages_text(const nlohmann::json& step) {
+  std::string text;
+  for (const auto& message : list_of(step, "messages"))
+    text.append(text.empty() ? "" : ", ")
+        .append(message.contains("body") ? message["body"].dump() : text_of(message, "body_base64"))
+        .append(message.value("differs", false) ? " (the recorded one differs)" : "");
+  return text.empty() ? "-" : text;
+}
+
 int run_workflow_show(const invocation& args) {
-  const auto response =
-      ask_workflow(args, workflow_settings(args), {"GET", "/run" + run_query(args.text("key"))});
+  const auto response = ask_workflow(
+      args, workflow_settings(args),
+      {"GET", "/run" + run_query(args.text("key"), {{"details", args.has("--details") ? "true" : ""}})});
   if (args.as_json()) {
     print_json(response.body);
     return done;
   }
   const auto run = parse_object(response.body);
   table fields{{"FIELD", "VALUE"}, {"key", text_of(run, "key")}};
-  for (const auto* name : {"status", "status_text", "status_value", "reason", "version", "input", "result",
-                           "restarts", "waiting_signals", "waiting_callers", "cancel_requested"})
+  for (const auto* name :
+       {"status", "status_text", "status_value", "reason", "problem", "trace", "version", "input", "result",
+        "restarts", "waiting_signals", "waiting_callers", "cancel_requested"})
     if (run.contains(name))
       fields.push_back({name, text_of(run, name)});
   fields.push_back({"started", time_field_text(run, "started_ms")});
   fields.push_back({"ended", time_field_text(run, "ended_ms")});
   print_table(fields);
   table steps{{"STEP", "BEGAN", "WAITED", "OUTCOME"}};
-  for (const auto& step : list_of(run, "steps"))
+  if (args.has("--details"))
+    steps.front().emplace_back("MESSAGE");
+  for (const auto& step : list_of(run, "steps")) {
     steps.push_back({text_of(step, "step"), time_field_text(step, "began_ms"), step_wait_text(step),
                      step_outcome_text(step)});
+    if (args.has("--details"))
+      steps.back().push_back(step_messages_text(step));
+  }
   print("\n");
   print_table(steps);
   return done;
@@ -216,7 +232,9 @@ void add_workflow_commands(command& root) {
                  {name, status, prefix, number_value("--limit", "Print at most this many runs").between(1)},
                  run_workflow_list);
   group.add_data("show", "Print a run and its steps", "quorate workflow show checkout o1",
-                 {name.required(), key.required()}, run_workflow_show);
+                 {name.required(), key.required(),
+                  flag("--details", "Also print the steps' messages and an exception's text")},
+                 run_workflow_show);
   add_workflow_message_commands(group);
   group.add_data("cancel", "Ask a run to undo its work and end", "quorate workflow cancel checkout o1",
                  {name.required(), key, flag("--all", "Cancel every unfinished run"), status, prefix, reason},

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/gateway/request_reporter.hpp"
 
+#include "actors/bytes.hpp"
 #include "runtime/auth/access_control.hpp"
+#include "runtime/encoding/hex.hpp"
 
 #include <cstdio>
 #include <random>
@@ -20,6 +22,12 @@ std::optional<trace_context> request_reporter::sample() {
   std::snprintf(digits, sizeof digits, "%016llx%016llx", static_cast<unsigned long long>(chances_.next()),
                 static_cast<unsigned long long>(chances_.next() | 1));
   return trace_context{digits, {}, true};
+}
+
+std::string request_reporter::draw_span_id() {
+  std::string bytes;
+  put_little(bytes, chances_.next() | 1U);
+  return encoding::to_hex(bytes);
 }
 
 std::string request_reporter::report(request_report request) {

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "actors/prng.hpp"
-#include "runtime/gateway/trace_context.hpp"
+#include "runtime/encoding/trace_context.hpp"
 #include "runtime/messages/request_report.hpp"
 
 #include <functional>
@@ -23,6 +23,8 @@ public:
 
   /// Begins a trace for that share of the calls.
   [[nodiscard]] std::optional<trace_context> sample();
+  /// Returns 16 random hexadecimal digits.
+  [[nodiscard]] std::string draw_span_id();
   /// Reports a request that is slow or has a trace. Returns the value of the response's `traceparent`; empty
   /// if the request is not traced.
   std::string report(request_report request);

@@ -4,6 +4,7 @@
 #include "actors/ensure.hpp"
 #include "runtime/framework/effects/singleton_leases.hpp"
 #include "runtime/framework/host/actor_host.hpp"
+#include "runtime/framework/replicated/actor_request.hpp"
 #include "runtime/machines/append_log.hpp"
 #include "runtime/machines/kv/key_value.hpp"
 #include "runtime/machines/sequenced_services.hpp"
@@ -25,6 +26,12 @@ public:
     // Leases must not wait for the members' clocks, which those without actors do not report.
     return unwrapped(command).body.starts_with(static_cast<char>(actor_service)) &&
            (command.kind != command_kind::node || !is_lease_request(command.body));
+  }
+
+  [[nodiscard]] std::optional<std::string> without_trace(const command_view& command) const override {
+    if (command.kind != command_kind::machine || !has_trace(command.body))
+      return std::nullopt;
+    return std::string{with_trace(payload{std::string{command.body}}, {}).view()};
   }
 
   [[nodiscard]] feature_set features() const override { return host_.features(); }

@@ -29,6 +29,7 @@ struct request_report {
   std::string trace;   ///< 32 hexadecimal digits; empty: it is not traced
   std::string parent;  ///< the caller's span, 16 of them
   bool slow = false;
+  std::string call = {};  ///< the ID of the span above those of actors' handlers; empty: they are not traced
 };
 
 /// A traced batch, for other nodes: they add what they have done for it.

@@ -44,9 +44,10 @@ public:
   void add_votes(const std::vector<traced_batch>& batches);
   /// Returns the trace as a JSON object; nothing if this node has no span of it.
   [[nodiscard]] std::optional<std::string> find(const std::string& trace) const;
+  /// Stores and exports them. Thread-safe.
+  void keep(std::vector<span> spans);
 
 private:
-  void keep(std::vector<span> spans);
   [[nodiscard]] bool may_log_slow_request();
   void log_slow_request(const request_report& request, const stage_times& parts,
                         const std::optional<reached_stages>& batch);

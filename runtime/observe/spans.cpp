@@ -81,6 +81,8 @@ std::vector<span> spans_of(const request_report& r, const stage_times& stages, c
   const auto own = owns_votes ? vote_parent_id(r.trace, node, r.node.batch) : fresh_span_id(r.trace, node);
   out.push_back({r.trace, own, r.parent, r.page, wall(r.began - r.read, ahead), wall(r.ended, ahead),
                  request_attributes(r)});
+  if (!r.call.empty())
+    out.push_back({r.trace, r.call, own, "call", wall(r.began, ahead), wall(r.ended, ahead)});
   auto at = r.began;
   for (const auto& [name, took] : stages) {
     out.push_back(
@@ -107,12 +109,16 @@ std::optional<span> vote_span(const traced_batch& what, const std::string& asked
 std::string trace_text(const std::string& trace, const std::vector<span>& spans) {
   nlohmann::ordered_json out{
       {"status", "success"}, {"trace", trace}, {"spans", nlohmann::ordered_json::array()}};
-  for (const auto& s : spans)
+  for (const auto& s : spans) {
     out["spans"].push_back({{"id", s.id},
                             {"parent", s.parent},
                             {"name", s.name},
                             {"begin_ns", std::to_string(s.begin_ns)},
                             {"ms", static_cast<double>(s.end_ns - s.begin_ns) / 1e6}});
+    for (const auto& [key, value] : s.attributes)
+      if (key == "error.type")
+        out["spans"].back()["error"] = value;
+  }
   return out.dump();
 }
 
@@ -127,12 +133,13 @@ std::string otlp_text(const std::vector<span>& spans, const std::string& cluster
     constexpr int internal = 1;
     constexpr int server = 2;
     constexpr int status_error = 2;
-    json one{{"traceId", s.trace},
-             {"spanId", s.id},
-             {"name", s.name},
-             {"kind", s.attributes.empty() ? internal : server},
-             {"startTimeUnixNano", std::to_string(s.begin_ns)},
-             {"endTimeUnixNano", std::to_string(s.end_ns)}};
+    json one{
+        {"traceId", s.trace},
+        {"spanId", s.id},
+        {"name", s.name},
+        {"kind", s.attributes.empty() || s.attributes.front().first != status_code_key ? internal : server},
+        {"startTimeUnixNano", std::to_string(s.begin_ns)},
+        {"endTimeUnixNano", std::to_string(s.end_ns)}};
     if (!s.parent.empty())
       one["parentSpanId"] = s.parent;
     for (const auto& [key, value] : s.attributes) {

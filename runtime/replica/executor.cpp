@@ -11,6 +11,7 @@
 #include "actors/program_features.hpp"
 #include "runtime/access/change_identity.hpp"
 #include "runtime/framework/effects/effect_rows.hpp"
+#include "runtime/framework/effects/handler_outlet.hpp"
 #include "runtime/framework/effects/service_rows.hpp"
 #include "runtime/framework/replicated/handler_effects.hpp"
 #include "runtime/framework/replicated/requested_message.hpp"
@@ -371,7 +372,7 @@ outcome executor::change_access_once(const command_view& c, log_index index, std
   stable.body = identity->stable_bytes;
   // Before authorization, which the first execution may have changed: a deleted token has no owner any more.
   if (const auto known = once_.find(store_, c.idempotency))
-    return known->again(stable);
+    return known->again(c, idempotency_table::hash_of(stable));
   auto result = change_access(c, index, position, writes);
   if (result.code == errc::forbidden)
     return result;
@@ -565,7 +566,7 @@ std::optional<outcome> executor::take_machine_command(open_batch& batch, std::si
     return outcome{c.id, errc::forbidden, payload{std::move(*why)}};
   if (!c.idempotency.empty()) {
     if (const auto known = once_.find(store_, c.idempotency))
-      return known->again(c);
+      return known->again(c, retry_hash(c));
     if (batch.keys.contains(c.idempotency)) {
       batch.again.push_back(position);
       return std::nullopt;
@@ -627,8 +628,11 @@ void executor::keep_machine_writes(open_batch& batch) {
 
 void executor::run_machine(open_batch& batch, bool awaited) {
   const auto& fresh = batch.fresh;
-  if (!batch.followed)
+  if (!batch.followed) {
+    batch_notes notes{awaited};
     batch.runner.run(fresh, std::max(record_.level(), 1U));
+    notes.write();
+  }
   auto& run = batch.followed ? batch.followed->run : batch.runner.results();
   // A record has another number of results only if this replica's state is damaged. The hashes then show that.
   run.results.resize(fresh.size(), {{errc::corrupt, {}}});
@@ -664,12 +668,20 @@ void executor::run_machine(open_batch& batch, bool awaited) {
     if (thrown && !(programs_ && answer.body.ends_with(failure_texts::suspended)))
       answer.body = thrown_earlier;
     if (!fresh[i].idempotency.empty() && is_final(fresh[i], answer.code, thrown))
-      once_.add(fresh[i].idempotency,
-                {idempotency_table::hash_of(fresh[i]), {answer.code, answer.body, shown}}, store_,
+      once_.add(fresh[i].idempotency, {retry_hash(fresh[i]), {answer.code, answer.body, shown}}, store_,
                 batch.writes);
     sessions_.record(result.id, batch.index, {answer.code, std::move(answer.body), shown});
   }
   keep_machine_writes(batch);
+}
+
+std::uint64_t executor::retry_hash(command_view c) const {
+  const auto body = record_.level() >= envelope_options_level
+                        ? machine_extensions::of(machine_).without_trace(c)
+                        : std::nullopt;
+  if (body)
+    c.body = *body;
+  return idempotency_table::hash_of(c);
 }
 
 bool executor::is_final(const command_view& c, errc code, bool thrown) const {
@@ -683,7 +695,7 @@ void executor::answer_duplicates(open_batch& batch) {
   for (const auto i : batch.again) {
     const auto& c = batch.commands[i];
     if (const auto known = once_.find(store_, c.idempotency))
-      batch.results[i] = known->again(c);
+      batch.results[i] = known->again(c, retry_hash(c));
     else
       batch.results[i].code = errc::overloaded;
     remember(batch.results[i], batch.index);

@@ -132,6 +132,8 @@ private:
   /// Why the sender may not have the command executed, by `refuse` or by the needs that depend on the state.
   [[nodiscard]] std::optional<std::string> deny(open_batch& batch, std::size_t position, bool is_in_state);
   void run_machine(open_batch& batch, bool awaited);
+  /// A hash of what a retry with the same idempotency key must repeat.
+  [[nodiscard]] std::uint64_t retry_hash(command_view c) const;
   void keep_machine_writes(open_batch& batch);
   [[nodiscard]] bool calls_handlers(std::span<const command_view> commands) const;
   void begin_record(open_batch& batch);

@@ -28,8 +28,8 @@ std::uint64_t idempotency_table::hash_of(const command_view& c) {
   return hash_bytes(hash_bytes(1, c.key), c.body);
 }
 
-outcome idempotency_table::record::again(const command_view& c) const {
-  if (command == hash_of(c))
+outcome idempotency_table::record::again(const command_view& c, std::uint64_t hash) const {
+  if (command == hash)
     return first.again(c.id);
   return {c.id, errc::idempotency_mismatch,
           payload{"This idempotency key has come with another command; this one was not executed."}};

@@ -21,8 +21,8 @@ public:
     std::uint64_t command = 0;  ///< hash of its key and its body
     sessions::stored_outcome first;
 
-    /// For a command that comes under the same key.
-    [[nodiscard]] outcome again(const command_view& c) const;
+    /// For a command with this hash that comes under the same key.
+    [[nodiscard]] outcome again(const command_view& c, std::uint64_t hash) const;
   };
 
   explicit idempotency_table(std::uint64_t kept = limits::idempotency_kept) : kept_(kept) {}

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // How a replica accepts commands, proposes them and withdraws them.
+#include "actors/machine_extensions.hpp"
 #include "runtime/framework/effects/effects_driver.hpp"
 #include "runtime/replica/replica.hpp"
 #include "runtime/shards/pruning_machine.hpp"
@@ -31,6 +32,12 @@ void replica::on(node_id from, const client_submission& msg, out& o) {
 void replica::propose_now(propose fresh, out& o) {
   for (auto& c : fresh.commands)
     c.time_ms = 0;  // a client may have sent one
+  // A shard may reach a level later than the cluster, and a trace must not make a command fail.
+  if (effects_ && newest().level() < envelope_options_level)
+    for (auto& c : fresh.commands)
+      if (auto body = machine_extensions::of(*setup_.machine)
+                          .without_trace({c.id, c.done_below, c.kind, c.key, c.body.view()}))
+        c.body = payload{std::move(*body)};
   if (has_effects()) {
     update_clock(o);
     if (effects_->stamp(fresh.commands, intake_.unstamped(), *setup_.machine, roster_.members))

@@ -15,6 +15,7 @@
 #include "runtime/recovery/node_storage.hpp"
 #include "runtime/server/actor_keyspaces.hpp"
 #include "runtime/server/actor_survey.hpp"
+#include "runtime/server/handler_reports.hpp"
 #include "runtime/server/timed_reader.hpp"
 #include "runtime/storage/disk_watch.hpp"
 #include "runtime/tls/tls_watch.hpp"
@@ -103,6 +104,7 @@ public:
     return tracer_.find(id);
   }
   [[nodiscard]] std::string console(std::uint64_t since) const override;
+  [[nodiscard]] const std::shared_ptr<handler_outlet>& outlet() const { return handlers_.outlet(); }
   void warn(const std::string& line) override { log_.write(severity::warning, "gateway", line); }
   void sample(const http_traffic& traffic) override;
   void report(const request_report& request) override;
@@ -155,6 +157,7 @@ private:
   measures_board measures_;
   mutable shard_probe shard_probe_;
   request_tracer tracer_;
+  handler_reports handlers_{*machine_, tracer_, log_};
   figures_sampler sampler_;
   lasting_keyspace_faults keyspace_faults_;
   mutable std::atomic<std::uint64_t> cluster_id_ = 0;  ///< 0 until `read_bootstrap` finds a cluster

@@ -425,8 +425,8 @@ void running_node::assembly::start_roles(const http_options& http) {
     request_restart("restarting with the node ID that the cluster assigned to this data directory");
   };
   pools_.lease_clock = [](time_point now) { return time_since_boot(now); };
-  h.pools = std::make_shared<pool_host>(
-      pool_host_setup{setup_.pools, pools_, setup_.node, setup_.pool_system, true, setup_.pool_keyspace});
+  h.pools = std::make_shared<pool_host>(pool_host_setup{setup_.pools, pools_, setup_.node, setup_.pool_system,
+                                                        true, setup_.pool_keyspace, 0, monitor_->outlet()});
   monitor_->instrument(h);
   connect_replies(h);
   // Reported like a failed read, because a write also fails after a compaction could not read its input.

@@ -93,6 +93,13 @@ public:
     const auto own = without_scope(command);
     return own && machine_wrapper::needs_time(*own);
   }
+  [[nodiscard]] std::optional<std::string> without_trace(const command_view& command) const override {
+    const auto own = without_scope(command);
+    auto body = own ? machine_wrapper::without_trace(*own) : std::nullopt;
+    if (own && body)
+      body->insert(0, command.body.substr(0, command.body.size() - own->body.size()));
+    return body;
+  }
   [[nodiscard]] bool is_quick(const command_view& command) const override {
     const auto own = without_scope(command);
     return !own || machine_wrapper::is_quick(*own);

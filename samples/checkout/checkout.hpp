@@ -47,13 +47,19 @@ namespace store {
 
 /// Amounts that never fall below zero. It runs twice: as "stock" and as "payments".
 struct amounts {
+  using stored = quorate::stored_types<quorate::stored_value<"amount", std::int64_t>>;
   static constexpr std::string_view keyspace = "amounts";
   static std::string key(const Add& add) { return add.name; }
 
   std::int64_t on(const Add& add, quorate::state& state) const {
     auto amount = state.entity().value<std::int64_t>("amount");
+    const auto before = amount.get_or();
+    if (before < 0) {
+      state.log("the stored amount is ", before, ", so ", add.amount, " cannot be added");
+      throw std::logic_error{"a negative amount"};
+    }
     std::int64_t sum = 0;
-    if (__builtin_add_overflow(amount.get_or(), add.amount, &sum) || sum < 0)
+    if (__builtin_add_overflow(before, add.amount, &sum) || sum < 0)
       throw quorate::rejection{"not enough"};
     amount.put(sum);
     return sum;

@@ -39,7 +39,7 @@ TEST_CASE("the framework gives no further member of a user's class a meaning") {
   const std::regex member{R"(\b(?:Class|Pool|Flow|Message|Value|T)::(?:template )?([a-z_]+))"};
   CHECK(names_in({"quorate", "runtime/framework/replicated"}, member) ==
         "asked default_instance descriptor frees_space handle idempotent internal key key_type keyspace "
-        "mapped_type message message_name question_type run signals split value_type version");
+        "mapped_type message message_name question_type run signals split stored value_type version");
 }
 
 TEST_CASE("no further message name is built in") {

@@ -340,6 +340,8 @@ void http_connection::ask(bool sure) {
   if (auto* call = std::get_if<http_call>(&parsed)) {
     if (!slots_.back().trace && call->page->kind != page_class::stream)
       slots_.back().trace = loop_.begin_trace();
+    if (const auto& trace = slots_.back().trace; trace && trace->sampled && call->calls_handler)
+      slots_.back().call_span = loop_.pass_trace_on(*trace, call->request);
     ask_for(std::move(*call));
   } else if (auto* known = std::get_if<http_answer>(&parsed))
     answer(first_slot_ + slots_.size() - 1, std::move(*known));
@@ -451,6 +453,7 @@ void http_connection::report(slot& s, clock::time_point now) {
   if (s.trace && s.trace->sampled) {
     out.trace = s.trace->trace;
     out.parent = s.trace->parent;
+    out.call = s.call_span;
   }
   loop_.report(s.page, std::move(out), *s.ready);
 }

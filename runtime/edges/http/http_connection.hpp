@@ -5,8 +5,8 @@
 #include "runtime/edges/http/beast.hpp"
 #include "runtime/edges/http/http_output.hpp"
 #include "runtime/edges/http/http_parser.hpp"
+#include "runtime/encoding/trace_context.hpp"
 #include "runtime/gateway/connection_roster.hpp"
-#include "runtime/gateway/trace_context.hpp"
 #include "runtime/messages/answer_budget.hpp"
 #include "runtime/messages/request_report.hpp"
 #include "runtime/sockets/byte_stream.hpp"
@@ -94,6 +94,7 @@ private:
     duration read{};  // between the first and the last byte
     node_times node = {};
     std::optional<trace_context> trace = {};
+    std::string call_span = {};  ///< see request_report::call
     std::string who = {};
     clock::time_point due;  // afterwards, an answer that the client does not take is nobody's
     std::optional<http_answer> ready;

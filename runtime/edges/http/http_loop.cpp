@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/edges/http/http_loop.hpp"
 
+#include "actors/limits.hpp"
 #include "runtime/edges/http/http_origin.hpp"
 #include "runtime/encoding/number.hpp"
+#include "runtime/framework/replicated/actor_request.hpp"
+#include "runtime/framework/replicated/trace_link.hpp"
 #include "runtime/sockets/host_port.hpp"
 #include "runtime/sockets/listening_socket.hpp"
 
@@ -243,6 +246,16 @@ void http_loop::take_connection(tcp::socket socket, bool full) {
                                                            std::to_string(options_.connections_max) + ")."));
   else
     connection->take_seat();
+}
+
+std::string http_loop::pass_trace_on(const trace_context& trace, client_request& request) {
+  if ((!request.for_pool && request.kind != request_kind::write) || backend_.data == nullptr ||
+      backend_.data->level() < envelope_options_level ||
+      request.key.size() + request.body.size() + trace_link::bytes > limits::command_bytes_max)
+    return {};
+  auto span = channel_.reporter().draw_span_id();
+  request.body = with_trace(request.body, trace_link::of({trace.trace, span, true}));
+  return has_trace(request.body.view()) ? span : std::string{};
 }
 
 void http_loop::report(const http_page* page, request_report what, http_answer& answer) {

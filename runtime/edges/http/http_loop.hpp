@@ -112,6 +112,8 @@ public:
       ++refused_answers_;
   }
   /// Of a request whose caller does not say whether it is traced: so many of them are, see http_options::trace_ratio.
+  /// Adds the trace to an actor's command or a pool's call. Returns request_report::call.
+  [[nodiscard]] std::string pass_trace_on(const trace_context& trace, client_request& request);
   [[nodiscard]] std::optional<trace_context> begin_trace() { return channel_.reporter().sample(); }
   /// Where the time of a request went that was slow, or is traced: its answer says which trace that is.
   void report(const http_page* page, request_report what, http_answer& answer);

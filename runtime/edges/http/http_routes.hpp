@@ -34,6 +34,7 @@ struct http_call {
   std::shared_ptr<const keyspace_change> keyspace = {};  ///< likewise
   std::optional<look_up_keyspaces> lookup = {};          ///< if set, `request` supplies only the timeout
   next_query follow_up = {};                             ///< see own_request
+  bool calls_handler = false;                            ///< likewise
   /// Set if access control was off: the header's value, perhaps empty. See submit_options::is_unchecked.
   std::optional<secret_text> ignored_authorization = {};
   std::shared_ptr<stream_wait> then = {};  ///< see own_request

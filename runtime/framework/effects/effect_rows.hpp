@@ -41,6 +41,11 @@ inline constexpr std::string_view dead_letters_query = "\200d";
 /// The same. An Inspection follows, and the response is a Listing.
 inline constexpr std::string_view inspection_query = "\200l";
 
+/// The same, and the response is an Entity.
+inline constexpr std::string_view entity_query = "\200n";
+/// For a user who may read those keys. An EntityList follows, and the response is EntityKeys.
+inline constexpr std::string_view entity_list_query = "\200k";
+
 /// For any user. The response is a Head with only `event_last`. If an actor's name follows, it must run in the group.
 /// If "/KEY" follows the name, the user needs `read` for that key.
 inline constexpr std::string_view last_event_query = "\200e";

@@ -45,6 +45,13 @@ std::vector<access_need> further_workflow_needs(const actor_envelope& command) {
           {access_verb::write, 0, actor + '/', actor + '0'}};
 }
 
+bool asks_for_run_details(const actor_envelope& query) {
+  workflow_wire::Show show;
+  return query.message_name == workflow_messages::show &&
+         show.ParseFromArray(query.message.data(), static_cast<int>(query.message.size())) &&
+         show.with_details();
+}
+
 std::optional<std::vector<access_need>> workflow_list_needs(const actor_envelope& query) {
   workflow_wire::List list;
   if (query.message_name != workflow_messages::list || query.key ||

@@ -57,6 +57,8 @@ inline constexpr std::uint64_t kept_responses_max = 1'000;  ///< of `run_bytes_m
 
 /// Returns the rights that a command needs besides `write` for its key.
 [[nodiscard]] std::vector<access_need> further_workflow_needs(const actor_envelope& command);
+/// Whether a query is a Show that needs `admin`.
+[[nodiscard]] bool asks_for_run_details(const actor_envelope& query);
 /// Returns the rights for a List of some ranges. Nothing for any other query.
 [[nodiscard]] std::optional<std::vector<access_need>> workflow_list_needs(const actor_envelope& query);
 

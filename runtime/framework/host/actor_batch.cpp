@@ -11,6 +11,7 @@
 #include "runtime/framework/effects/singleton_leases.hpp"
 #include "runtime/framework/effects/workflow_requests.hpp"
 #include "runtime/framework/host/actor_split.hpp"
+#include "runtime/framework/host/entity_admin.hpp"
 #include "runtime/framework/replicated/actor_features.hpp"
 #include "runtime/framework/replicated/pool_interface.hpp"
 #include "runtime/shards/shard_ancestry.hpp"
@@ -224,14 +225,19 @@ machine_answer actor_batch::run_and_commit(const command_type& type, const actor
     if (answer.code == errc::ok)
       effects.save(answer.body);
   } catch (...) {
-    type.meter->count_exception(why.identity, *type.calls, timer_.lap());
+    const auto took = timer_.lap();
+    type.meter->count_exception(why.identity, *type.calls, took);
+    if (effects.has_notes())
+      take_notes(effects, type, envelope, why.identity, "exception", took);
     throw;
   }
   if (auto refusal = answer.code == errc::ok ? commit(type) : status{})
     answer = {refusal->code, std::move(refusal->message)};
+  auto warning = effects.take_log_line();
+  const auto has_thrown = !warning.empty();
   if (answer.code == errc::ok) {
     if (!why.is_client)
-      answer.shown = effects.take_log_line();
+      answer.shown = std::move(warning);
   } else {
     pending_.undo();
     type.meter->rejections.fetch_add(1, std::memory_order_relaxed);
@@ -241,7 +247,30 @@ machine_answer actor_batch::run_and_commit(const command_type& type, const actor
   type.calls->count_response(answer.code, took);
   if (why.is_client)
     client_time_ += took;
+  if (effects.has_notes())
+    take_notes(effects, type, envelope, why.identity,
+               answer.code != errc::ok ? to_string(answer.code)
+               : has_thrown            ? "exception"
+                                       : "",
+               took);
   return answer;
+}
+
+void actor_batch::take_notes(command_effects& effects, const command_type& type,
+                             const actor_envelope& envelope, std::uint64_t identity, std::string_view error,
+                             duration took) {
+  auto notes = effects.take_notes();
+  notes.identity = identity;
+  for (auto& span : notes.spans)
+    span = {std::move(span.cause),
+            std::move(span.own),
+            type.is_workflow ? "workflow" : "actor",
+            std::string{envelope.actor},
+            type.handler->name,
+            error,
+            took,
+            timer_.last()};
+  batch_notes::add(*meters_.outlet, std::move(notes));
 }
 
 status actor_batch::commit(const command_type& type) {
@@ -277,6 +306,8 @@ machine_answer actor_batch::execute_request(const command_view& command) {
     return {errc::overloaded, "The command has no time."};
   else if (request.has_consume())
     return consume(request.consume(), command.time_ms);
+  else if (request.repair().action() == effect_wire::Repair::CORRECT && state_.level() >= entity_admin_level)
+    return correct_entity(request.repair(), state_, at_);
   else if (request.has_repair())
     return {errc::ok, repair(request.repair(), command.time_ms).SerializeAsString()};
   else
@@ -459,11 +490,16 @@ machine_answer actor_batch::try_letter(const effect_wire::Letter& letter, const 
 
 void actor_batch::note_failure(const effect_wire::Letter& letter, std::string_view why) {
   if (failures_.size() < noted_failures_max)
-    failures_.insert((letter.has_timer() ? "a timer with the message " : "the message ") +
-                     quoted(letter.type()) + " for the actor " + quoted(letter.to().actor()) +
-                     " failed, and " +
-                     (letter.has_sender() ? "returns to its sender: " : "is now a dead letter: ") +
-                     printable(why.substr(0, rejection_bytes_max / 2)));
+    failures_.insert(
+        (letter.has_timer() ? "a timer with the message " : "the message ") + quoted(letter.type()) +
+        " for the actor " + quoted(letter.to().actor()) + " failed, and " +
+        (letter.has_sender() ? "returns to its sender: " : "is now a dead letter: ") +
+        printable(why.substr(0, rejection_bytes_max / 2)) + " (" +
+        describe_entity(letter.to().actor(),
+                        letter.to().has_key() ? std::optional<std::string_view>{letter.to().key()}
+                                              : std::nullopt,
+                        letter.trace()) +
+        ")");
 }
 
 bool actor_batch::run_letter(const effect_wire::Letter& letter, std::uint64_t time_ms) {

@@ -66,6 +66,9 @@ private:
   /// The part of `invoke` that follows the guard's consent.
   [[nodiscard]] machine_answer run_and_commit(const command_type& type, const actor_envelope& envelope,
                                               const command_effects::cause& why, bool is_local);
+  /// `error` is for the spans.
+  void take_notes(command_effects& effects, const command_type& type, const actor_envelope& envelope,
+                  std::uint64_t identity, std::string_view error, duration took);
   [[nodiscard]] machine_answer unknown_command(const actor_envelope& envelope,
                                                const command_type& type) const;
   /// Returns null if this program has no such actor.

@@ -9,6 +9,7 @@
 #include "runtime/framework/effects/workflow_requests.hpp"
 #include "runtime/framework/host/actor_batch.hpp"
 #include "runtime/framework/host/actor_split.hpp"
+#include "runtime/framework/host/entity_admin.hpp"
 #include "runtime/framework/replicated/actor_features.hpp"
 
 namespace quorate {
@@ -104,6 +105,10 @@ machine_answer actor_host::query(std::string_view request, const store_view& vie
     return {errc::ok, read_leases(view).SerializeAsString()};
   if (request == dead_letters_query)
     return {errc::ok, read_dead_letters(view).SerializeAsString()};
+  if (request.starts_with(entity_list_query))
+    return list_entities(request.substr(entity_list_query.size()), view, {keyspace_, shard_, shards_});
+  if (request.starts_with(entity_query))
+    return show_entity(request.substr(entity_query.size()), view, {keyspace_, shard_, shards_});
   if (effect_wire::Inspection wanted;
       request.starts_with(inspection_query) &&
       wanted.ParseFromString(std::string{request.substr(inspection_query.size())}))
@@ -123,7 +128,7 @@ machine_answer actor_host::query(std::string_view request, const store_view& vie
   if (actor->keyspace)
     if (auto refusal = check_placement(*actor, {keyspace_, shard_, shards_}, view, actor_lifecycle_level))
       return std::move(*refusal);
-  query_effects effects{view};
+  query_effects effects{view, *meters_->outlet};
   const auto feature = actor_features::read(view, actor->name);
   const auto version = feature.version != 0 ? feature.version : actor->version;
   handler_call call{envelope->actor, envelope->key, envelope->message, view, nullptr, version, &effects,
@@ -236,7 +241,8 @@ std::optional<std::string> actor_host::user_query_type(std::string_view request)
 bool actor_host::frees_space(const command_view& command) const {
   if (const auto request = parse_effects_request(command.body))
     return request->has_consume() ||
-           (request->has_repair() && request->repair().action() != effect_wire::Repair::RETRY);
+           (request->has_repair() && request->repair().action() != effect_wire::Repair::RETRY &&
+            !request->repair().row().has_value());
   const auto envelope = parse_envelope(command.body);
   const auto* handler = envelope ? find_handler(*envelope) : nullptr;
   try {
@@ -247,6 +253,9 @@ bool actor_host::frees_space(const command_view& command) const {
 }
 
 std::vector<access_need> actor_host::needs(const command_view& command) const {
+  // It needs `admin` too. This puts the key into the audit log.
+  if (const auto correction = correction_in(command.body))
+    return {access_need::key(access_verb::write, correction->of().actor() + '/' + correction->of().key())};
   auto all = actor_needs(access_verb::write, command.body);
   const auto envelope = level_of_envelope(command.body) != 0 ? parse_envelope(command.body) : std::nullopt;
   if (envelope && !envelope->start_name.empty())
@@ -259,7 +268,10 @@ std::vector<access_need> actor_host::needs(const command_view& command) const {
 std::optional<std::vector<access_need>> actor_host::revised_needs(const command_view& command,
                                                                   std::uint32_t level) const {
   // Earlier releases cannot parse such a command.
-  return level < level_of_envelope(command.body) ? std::optional{std::vector<access_need>{}} : std::nullopt;
+  return level < level_of_envelope(command.body) ||
+                 (level < entity_admin_level && correction_in(command.body))
+             ? std::optional{std::vector<access_need>{}}
+             : std::nullopt;
 }
 
 std::vector<access_need> actor_host::needs_to_ask(std::string_view request) const {
@@ -269,6 +281,8 @@ std::vector<access_need> actor_host::needs_to_ask(std::string_view request) cons
     return {access_need::key(access_verb::read, request.substr(last_event_query.size()))};
   if (request == lease_request_tag)
     return {{access_verb::observe}};
+  if (const auto envelope = parse_envelope(request); envelope && asks_for_run_details(*envelope))
+    return {{access_verb::admin}};
   return actor_needs(access_verb::read, request);
 }
 
@@ -277,7 +291,7 @@ std::optional<std::vector<access_need>> actor_host::alternative_needs_to_ask(std
                                                                              const store_view&) const {
   // Not in `needs_to_ask`, where a range of one key would confine the list to that key's shard.
   const auto envelope = parse_envelope(request);
-  return envelope ? workflow_list_needs(*envelope) : std::nullopt;
+  return envelope ? workflow_list_needs(*envelope) : entity_list_needs(request);
 }
 
 feature_set actor_host::features() const {

@@ -4,8 +4,10 @@
 #pragma once
 
 #include "actors/time_counts.hpp"
+#include "runtime/framework/effects/handler_outlet.hpp"
 #include "runtime/framework/replicated/actor_definition.hpp"
 
+#include <memory>
 #include <vector>
 
 namespace quorate {
@@ -61,6 +63,7 @@ struct actor_meters {
 
   std::vector<actor_meter> of;                  ///< in the order of the program's actors
   std::atomic<clock_function> clock = nullptr;  ///< monotonic; set by a node that reports the times
+  std::shared_ptr<handler_outlet> outlet = std::make_shared<handler_outlet>();
 };
 
 /// Times consecutive commands with one reading of the clock each. Without a clock, they take no time.
@@ -74,6 +77,7 @@ public:
     last_ = read();
     return last_ - before;
   }
+  [[nodiscard]] time_point last() const { return last_; }
 
 private:
   [[nodiscard]] time_point read() const { return clock_ != nullptr ? clock_() : time_point{}; }

@@ -9,6 +9,7 @@
 #include "runtime/framework/effects/workflow_requests.hpp"
 #include "runtime/framework/replicated/actor_features.hpp"
 #include "runtime/framework/replicated/pool_interface.hpp"
+#include "runtime/framework/replicated/trace_link.hpp"
 #include "runtime/shards/shard_scope.hpp"
 
 namespace quorate {
@@ -24,6 +25,11 @@ caller_info client_named(std::string_view name) {
   if (name.starts_with(pool_prefix))
     return {kind::pool, std::string{own.substr(0, own.find('/'))}};
   return name.starts_with(node_prefix) ? caller_info{kind::node, std::string{own}} : caller_info{};
+}
+
+std::string handler_log_line(const handler_call& by, std::string_view link, std::string_view text) {
+  return describe_entity(by.actor, by.key, link) + ": " +
+         printable(text.substr(0, limits::log_line_bytes_max));
 }
 
 /// Returns a letter from the target of `question` to its sender, without its type and body.
@@ -96,12 +102,37 @@ void command_effects::save(std::string_view response) {
     if (response.size() > limits::outcome_bytes_max)
       throw std::length_error{"its response has " + std::to_string(response.size()) +
                               " bytes, and the limit is " + std::to_string(limits::outcome_bytes_max)};
-    post_letter(tables(), at_,
-                letter_with_outcome(*question, at_, rows_.level(), effect_wire::Outcome::OK, response),
-                cause_.identity);
+    auto back = letter_with_outcome(*question, at_, rows_.level(), effect_wire::Outcome::OK, response);
+    if (!trace_.empty())
+      back.set_trace(trace_);
+    post_letter(tables(), at_, std::move(back), cause_.identity);
   }
   if (tables_)
     tables_->save();
+}
+
+std::string_view command_effects::trace_of_cause() const {
+  if (cause_.letter != nullptr)
+    return cause_.letter->trace();
+  return cause_.envelope != nullptr ? cause_.envelope->trace : std::string_view{};
+}
+
+void command_effects::follow_trace(std::string_view link) {
+  if (rows_.level() < envelope_options_level || !trace_link::continues(link))
+    return;
+  trace_ = trace_link::below(link, at_.mixed_with(cause_.identity, cause_.time_ms + 1));
+  if (batch_notes::are_wanted())
+    notes_.spans.push_back({std::string{link}, trace_, {}, {}, {}});
+}
+
+void command_effects::join_trace(std::string_view link) {
+  if (trace_link::trace_id(link) != trace_link::trace_id(trace_))
+    follow_trace(link);
+}
+
+void command_effects::log(const handler_call& by, std::string_view text) {
+  if (batch_notes::are_wanted() && notes_.lines.size() < limits::log_lines_of_call_max)
+    notes_.lines.push_back(handler_log_line(by, trace_, text));
 }
 
 void command_effects::require_level() {
@@ -163,6 +194,8 @@ effect_wire::Letter command_effects::make_letter(effect_wire::Address to, outgoi
   *letter.mutable_to() = std::move(to);
   letter.set_type(std::move(message.type));
   letter.set_body(std::move(message.body));
+  if (!trace_.empty())
+    letter.set_trace(trace_);
   return letter;
 }
 
@@ -328,6 +361,8 @@ void command_effects::publish(const handler_call& by, outgoing_message event,
   *stored.mutable_from() = address_of(by);
   stored.set_type(std::move(event.type));
   stored.set_body(std::move(event.body));
+  if (!trace_.empty())
+    stored.set_trace(trace_);
   if (task)
     *stored.mutable_task() = std::move(*task);
   events.append(std::move(stored));
@@ -365,6 +400,10 @@ void command_effects::fence(const handler_call& by, std::string_view singleton, 
   if (const auto fence = raise_fence(rows_, singleton, by.actor, by.key, token))
     throw rejection{"The token " + std::to_string(token) + " of the singleton " + quoted(singleton) +
                     " is stale: a later instance has used " + std::to_string(*fence) + "."};
+}
+
+void query_effects::log(const handler_call& by, std::string_view text) {
+  outlet_.write({.lines = {handler_log_line(by, {}, text)}});
 }
 
 caller_info query_effects::caller() {

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "runtime/framework/effects/effect_tables.hpp"
+#include "runtime/framework/effects/handler_outlet.hpp"
 #include "runtime/framework/replicated/actor_request.hpp"
 #include "runtime/framework/replicated/handler_effects.hpp"
 #include "runtime/state/machine_view.hpp"
@@ -56,7 +57,10 @@ public:
 
   /// `rows` is the invocation's undo layer.
   command_effects(batch_state& rows, const group_location& at, const cause& why)
-      : rows_(rows), at_(at), cause_(why) {}
+      : rows_(rows), at_(at), cause_(why) {
+    if (const auto link = trace_of_cause(); !link.empty())
+      follow_trace(link);
+  }
 
   /// Call it with the handler's response. If the handler was asked, that goes back to the asker.
   void save(std::string_view response);
@@ -75,9 +79,19 @@ public:
                  std::uint64_t token) override;
   void ask(const handler_call& by, const outgoing_message& question) override;
   [[nodiscard]] caller_info caller() override;
+  void log(const handler_call& by, std::string_view text) override;
+
+  [[nodiscard]] bool has_notes() const { return !notes_.lines.empty() || !notes_.spans.empty(); }
+  /// The spans have only their links.
+  [[nodiscard]] handler_notes take_notes() { return std::move(notes_); }
+  /// The trace_link that the handler's effects carry, or an empty one.
+  [[nodiscard]] const std::string& trace() const { return trace_; }
 
   // For workflows:
 
+  /// Makes the effects continue this trace_link, unless they are in its trace already. The handler gets a span there too.
+  void join_trace(std::string_view link);
+  void leave_trace() { trace_.clear(); }
   /// Throws unless the group has `workflows_level`.
   void require_workflows() const;
   [[nodiscard]] bool is_for_client() const { return cause_.is_client; }
@@ -105,10 +119,12 @@ public:
   /// Drops all that the handler has written so far, with its effects.
   void undo();
   /// A line for the nodes' logs, which may differ between builds. It is dropped for a client's command.
-  void log(std::string line) { log_line_ = std::move(line); }
+  void warn(std::string line) { log_line_ = std::move(line); }
   [[nodiscard]] std::string take_log_line() { return std::move(log_line_); }
 
 private:
+  [[nodiscard]] std::string_view trace_of_cause() const;
+  void follow_trace(std::string_view link);
   /// Rejects a client other than the instances of this pool.
   void check_fence_sender(std::string_view pool, std::string_view kind) const;
   [[nodiscard]] effect_wire::Letter address(const handler_call& by, outgoing_message message);
@@ -130,12 +146,14 @@ private:
   bool is_deferred_ = false;
   bool may_overflow_ = !cause_.is_client;
   std::string log_line_;
+  std::string trace_;
+  handler_notes notes_;
 };
 
 /// The effects of a query: only the time and the caller.
 class query_effects final : public handler_effects {
 public:
-  explicit query_effects(const store_view& rows) : rows_(rows) {}
+  query_effects(const store_view& rows, handler_outlet& outlet) : rows_(rows), outlet_(outlet) {}
 
   void require_level() override {}
   [[nodiscard]] std::int64_t now_ms() override;
@@ -146,11 +164,13 @@ public:
   void send(const handler_call&, outgoing_message) override { refuse(); }
   void publish(const handler_call&, outgoing_message) override { refuse(); }
   [[nodiscard]] caller_info caller() override;
+  void log(const handler_call& by, std::string_view text) override;
 
 private:
   [[noreturn]] static void refuse() { throw std::logic_error{"a query cannot have effects"}; }
 
   const store_view& rows_;
+  handler_outlet& outlet_;
 };
 
 }  // namespace quorate

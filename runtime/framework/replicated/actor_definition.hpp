@@ -54,6 +54,23 @@ struct collection_split {
   key_form keys = key_form::string;
 };
 
+/// The types of one of an entity's values or maps; see quorate/stored.hpp.
+struct stored_collection {
+  /// An element of a map's key.
+  struct key_part {
+    bool is_string = true;
+    std::int64_t least = 0;
+    std::uint64_t most = 0;
+  };
+
+  std::string name;
+  bool is_map = false;
+  std::vector<key_part> key = {};
+  /// At most one is set. Without either, the value has no JSON form.
+  const inspected_type* type = nullptr;
+  const google::protobuf::Message* prototype = nullptr;
+};
+
 }  // namespace detail
 
 /// One invocation of a handler.
@@ -102,6 +119,7 @@ struct replicated_actor {
   std::optional<std::string> keyspace = {};  ///< the only one that it runs in; an empty name means group 0
   std::shared_ptr<const workflow_definition> workflow = {};  ///< null unless it is one
   std::vector<detail::collection_split> splits = {};
+  std::vector<detail::stored_collection> stored = {};
 
   /// Returns null if the actor does not handle a message type of this name.
   [[nodiscard]] const message_handler* find(std::string_view message) const;

@@ -3,6 +3,7 @@
 
 #include "actors/bytes.hpp"
 #include "runtime/framework/replicated/actor_definition.hpp"
+#include "runtime/framework/replicated/trace_link.hpp"
 
 namespace quorate {
 
@@ -12,7 +13,8 @@ constexpr std::uint8_t has_key_flag = 1;
 constexpr std::uint8_t awaits_event_flag = 2;
 constexpr std::uint8_t has_signal_id_flag = 4;
 constexpr std::uint8_t has_start_flag = 8;
-constexpr std::uint8_t option_flags = has_signal_id_flag | has_start_flag;
+constexpr std::uint8_t has_trace_flag = 16;
+constexpr std::uint8_t option_flags = has_signal_id_flag | has_start_flag | has_trace_flag;
 constexpr std::uint8_t known_flags = has_key_flag | awaits_event_flag | option_flags;
 
 void put_name(std::string& bytes, std::string_view name) {
@@ -44,7 +46,8 @@ actor_request make_actor_request(const actor_envelope& envelope, bool is_query) 
   put_little(bytes, static_cast<std::uint8_t>((envelope.key ? has_key_flag : 0) |
                                               (envelope.awaits_event ? awaits_event_flag : 0) |
                                               (envelope.signal_id ? has_signal_id_flag : 0) |
-                                              (envelope.start_name.empty() ? 0 : has_start_flag)));
+                                              (envelope.start_name.empty() ? 0 : has_start_flag) |
+                                              (envelope.trace.empty() ? 0 : has_trace_flag)));
   put_name(bytes, envelope.actor);
   put_name(bytes, envelope.message_name);
   if (envelope.key) {
@@ -58,6 +61,7 @@ actor_request make_actor_request(const actor_envelope& envelope, bool is_query) 
     put_little(bytes, static_cast<std::uint32_t>(envelope.start.size()));
     bytes += envelope.start;
   }
+  bytes += envelope.trace;
   bytes += envelope.message;
   return {is_query, qualified_key(envelope), payload{std::move(bytes)}};
 }
@@ -77,6 +81,28 @@ actor_request starting_with(actor_request signal, std::string_view name, std::st
     envelope.start = input;
   });
   return signal;
+}
+
+payload with_trace(const payload& body, std::string_view link) {
+  auto inner = body.view();
+  const auto is_sequenced =
+      inner.starts_with(static_cast<char>(sequence_service)) && inner.size() > sequence_header_bytes;
+  inner.remove_prefix(is_sequenced ? sequence_header_bytes : 0);
+  if (!inner.starts_with(static_cast<char>(actor_service)))
+    return body;
+  auto changed = changed_body(body.slice(inner), [&](actor_envelope& envelope) { envelope.trace = link; });
+  return is_sequenced
+             ? payload{std::string{body.view().substr(0, sequence_header_bytes)}.append(changed.view())}
+             : changed;
+}
+
+bool has_trace(std::string_view body) {
+  if (body.starts_with(static_cast<char>(sequence_service)) && body.size() > sequence_header_bytes)
+    body.remove_prefix(sequence_header_bytes);
+  const auto flags = body.size() < 2 || body.front() != static_cast<char>(actor_service)
+                         ? 0U
+                         : static_cast<std::uint8_t>(body[1]);
+  return flags <= known_flags && (flags & has_trace_flag) != 0;
 }
 
 std::uint32_t level_of_envelope(std::string_view bytes) {
@@ -106,6 +132,8 @@ std::optional<actor_envelope> parse_envelope(std::string_view bytes) {
     envelope.start_name = in.take(in.little<std::uint8_t>());
     envelope.start = in.take(in.little<std::uint32_t>());
   }
+  if ((flags & has_trace_flag) != 0)
+    envelope.trace = in.take(trace_link::bytes);
   envelope.message = in.take(in.left());
   if (!in.ok() || flags > known_flags || envelope.key.value_or("").size() > limits::actor_key_bytes_max)
     return std::nullopt;

@@ -23,7 +23,7 @@ inline constexpr std::uint32_t envelope_options_level = 9;
 
 /// The parts of a request. Format: flags (1 byte), actor and message name (each after a 1-byte length), the
 /// key if there is one (after a 2-byte length), the signal's ID if there is one (after a 1-byte length), the start's name and
-/// message if there is one (after lengths of 1 and 4 bytes), and the encoded message.
+/// message if there is one (after lengths of 1 and 4 bytes), the trace_link if there is one, and the encoded message.
 struct actor_envelope {
   std::string_view actor;
   std::string_view message_name;
@@ -35,6 +35,7 @@ struct actor_envelope {
   /// Unless the name is empty, this input starts the signal's run if its key has none.
   std::string_view start_name = {};
   std::string_view start = {};
+  std::string_view trace = {};  ///< a trace_link
 };
 
 /// A request that is ready for `client::submit`, `client::query` or a `client_request`.
@@ -65,6 +66,10 @@ struct actor_request {
 [[nodiscard]] actor_request awaiting_response(actor_request signal, std::string_view id);
 [[nodiscard]] actor_request starting_with(actor_request signal, std::string_view name,
                                           std::string_view input);
+/// Returns the body of a command or a pool's call with this trace_link, which may be empty. Any other body stays as it is.
+[[nodiscard]] payload with_trace(const payload& body, std::string_view link);
+/// Whether a body, with its service byte, is a command with a trace_link.
+[[nodiscard]] bool has_trace(std::string_view body);
 /// Returns the feature level below which a command without its service byte counts as malformed.
 [[nodiscard]] std::uint32_t level_of_envelope(std::string_view bytes);
 

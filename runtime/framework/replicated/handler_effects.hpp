@@ -102,7 +102,29 @@ public:
   }
   /// A query may call it too, at any feature level.
   [[nodiscard]] virtual caller_info caller() { return {}; }
+  /// Likewise. See state::log.
+  virtual void log(const handler_call& /*by*/, std::string_view /*text*/) {}
 };
+
+namespace detail {
+
+/// Joins strings, characters and numbers.
+template <class... Parts>
+[[nodiscard]] std::string log_text(const Parts&... parts) {
+  std::string text;
+  const auto append = [&]<class Part>(const Part& part) {
+    if constexpr (std::is_same_v<Part, bool>)
+      text += part ? "true" : "false";
+    else if constexpr (std::is_arithmetic_v<Part> && !std::is_same_v<Part, char>)
+      text += std::to_string(part);
+    else
+      text += part;
+  };
+  (append(parts), ...);
+  return text;
+}
+
+}  // namespace detail
 
 /// Throws std::logic_error if the call has none, as in a test that invokes a handler directly.
 [[nodiscard]] inline handler_effects& effects_of(const handler_call& call) {

@@ -36,10 +36,17 @@ bool awaits_retry(const workflow_wire::Run& run, const workflow_wire::Step& step
 }
 
 void run_progress::advance(const std::optional<std::string>& refused) {
+  if (!run_.trace().empty())
+    effects_.join_trace(run_.trace());
+  else if (!effects_.trace().empty())
+    run_.set_trace(effects_.trace());
   end_due_steps();
   if (refused)
     stop(*refused);
   go_on();
+  // Neither a run's retention nor its next round belongs to its trace.
+  if (has_ended(run_) || run_.trace().empty())
+    effects_.leave_trace();
   set_timer();
 }
 
@@ -167,6 +174,10 @@ void run_progress::go_on() {
     return stop(*guard->replay_refusal());
   auto replayed = replay_run(flow_, call_.key.value(), store_, now_ms_, replay_purpose::turn);
   run_.set_is_at_limit(replayed.is_at_limit);
+  // See `handle_exception`.
+  if (replayed.how != replay_result::ending::thrown || !effects_.is_for_client() || is_new_ || was_stopped_)
+    for (const auto& line : replayed.lines)
+      effects_.log(call_, line);
   if (replayed.how == replay_result::ending::thrown)
     handle_exception(replayed);
   else if (replayed.how == replay_result::ending::stopped)
@@ -184,8 +195,9 @@ void run_progress::handle_exception(const replay_result& replayed) {
   // An operator who retries must learn the result at once.
   if (effects_.is_for_client() && !was_stopped_)
     return;
-  effects_.log("a run of the workflow " + quoted(call_.actor) +
-               " has stopped at an exception: " + replayed.text);
+  effects_.warn("a run of the workflow " + quoted(call_.actor) +
+                " has stopped at an exception: " + replayed.text.substr(0, limits::run_text_bytes_max / 2) +
+                " (" + describe_entity(call_.actor, call_.key, effects_.trace()) + ")");
   // Builds may word an exception differently, so its text must not enter the state.
   stop("The workflow threw an exception, whose text is in the nodes' logs.");
 }
@@ -236,6 +248,7 @@ void run_progress::apply(replay_result replayed) {
     run_.set_restarts(run_.restarts() + 1);
     abandon_open_steps();
     responses_.reject_received();
+    run_.clear_trace();
     return begin_journal(std::move(replayed.text));
   default:
     return;

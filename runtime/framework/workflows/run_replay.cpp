@@ -5,6 +5,7 @@
 #include "actors/limits.hpp"
 #include "actors/terminate_scope.hpp"
 #include "actors/wording.hpp"
+#include "runtime/framework/effects/handler_outlet.hpp"
 #include "runtime/framework/workflows/run_journal.hpp"
 #include "runtime/framework/workflows/step_budget.hpp"
 #include "runtime/framework/workflows/step_digest.hpp"
@@ -112,6 +113,12 @@ public:
       stop(recorded_text() + ", but this program does " + describe_step(step_for(wanted)) + " there.");
     if (requires_same_messages_ || (purpose_ == replay_purpose::check && result_.changed_message.empty()))
       compare_messages(wanted, step);
+    if (purpose_ == replay_purpose::inspection && wanted.encode)
+      show_messages(wanted, step);
+    // What follows may never have run, or may have crashed or hung.
+    if (purpose_ == replay_purpose::inspection && next_ + 1 == run_.steps() &&
+        run_.status() != workflow_wire::STOPPED)
+      wait();
     produce_effects(wanted, step);
     if (step.ended_ms() == 0 && !step.is_started())
       wait();
@@ -161,6 +168,13 @@ public:
   }
   void require_same_messages() override { requires_same_messages_ = true; }
 
+  void log(std::string text) override {
+    if (result_.lines.size() < limits::log_lines_of_call_max)
+      result_.lines.push_back(std::move(text));
+  }
+
+  /// An earlier replay has ended in the last recorded step.
+  [[nodiscard]] bool is_past_journal() const override { return next_ >= run_.steps() && !has_left_; }
   [[nodiscard]] bool allows_missing_fields() const override { return level_ >= field_defaults_level; }
   [[nodiscard]] std::string_view key() const override { return key_; }
   [[nodiscard]] std::uint32_t version() const override { return run_.version(); }
@@ -257,6 +271,20 @@ private:
     if (requires_same_messages_)
       stop(std::move(text));
     result_.changed_message = std::move(text);
+  }
+
+  void show_messages(const step_request& wanted, const Step& step) {
+    const auto differs = wanted.kind != step_kind::respond && !sends_same_messages(wanted, step);
+    for (std::size_t item = 0; item < wanted.count && !wanted.rejects; ++item) {
+      auto body = encode(wanted, item).body;
+      if ((shown_bytes_ += body.size()) > limits::run_bytes_max)
+        return;
+      auto& shown = result_.messages.emplace_back();
+      shown.set_step(static_cast<std::uint32_t>(next_));
+      shown.set_item(static_cast<std::uint32_t>(item));
+      shown.set_body(std::move(body));
+      shown.set_differs(differs);
+    }
   }
 
   /// A message that is about to be sent again may differ, since that is how a release repairs it.
@@ -374,6 +402,7 @@ private:
     effect_wire::Outcome response;
     response.set_kind(wanted.rejects ? effect_wire::Outcome::REJECTED : effect_wire::Outcome::OK);
     response.set_body(encode(wanted, 0).body);
+    step.set_result_type(wanted.result_type);
     if (wanted.rejects)
       response.set_body(response.body().substr(0, limits::run_text_bytes_max));
     if (response.body().size() > limits::signal_response_bytes_max)
@@ -432,6 +461,7 @@ private:
   bool cancel_waits_;
   const Step* interrupted_ = nullptr;  ///< has thrown `cancelled`
   bool requires_same_messages_ = false;
+  std::size_t shown_bytes_ = 0;
 
   replay_result result_;
   bool has_left_ = false;  ///< `result_` is decided
@@ -445,7 +475,8 @@ private:
 
 replay_result replay_run(const workflow_definition& flow, std::string_view key, const run_store& stored,
                          std::uint64_t now_ms, replay_purpose purpose) {
-  ENSURE(stored.exists() && !has_ended(stored.run()), "only an unfinished run can be replayed");
+  ENSURE(stored.exists() && (!has_ended(stored.run()) || purpose == replay_purpose::inspection),
+         "only an unfinished run can be replayed");
   return replayer{flow, key, stored, now_ms, purpose}.run();
 }
 

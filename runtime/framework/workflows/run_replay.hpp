@@ -45,10 +45,13 @@ struct replay_result {
   std::string
       changed_message;  ///< names the first recorded step that now sends something else, if they were compared
   std::uint64_t compared_bytes = 0;
+  std::vector<std::string> lines;                        ///< for the log
+  std::vector<workflow_wire::Report::Message> messages;  ///< of an inspection
 };
 
-/// A check also compares the messages of the recorded steps, which a turn does only if the function asks for it.
-enum class replay_purpose : bool { turn, check };
+/// A check also compares the messages of the recorded steps, which a turn does only if the function asks for it. An inspection
+/// returns them, and also takes a run that has ended.
+enum class replay_purpose : std::uint8_t { turn, check, inspection };
 
 /// Writes nothing, and reads all rows before the user's code runs, so that this code cannot catch a failure of the store.
 /// Invariant: the run goes on only if the function has repeated every recorded step.

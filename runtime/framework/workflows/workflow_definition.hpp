@@ -78,7 +78,9 @@ public:
   virtual void set_status_value(std::string type, std::string encoded) = 0;
   virtual void set_retention(double time_ms) = 0;
   virtual void require_same_messages() = 0;
+  virtual void log(std::string text) = 0;
 
+  [[nodiscard]] virtual bool is_past_journal() const = 0;
   [[nodiscard]] virtual bool allows_missing_fields() const = 0;
   [[nodiscard]] virtual std::string_view key() const = 0;
   [[nodiscard]] virtual std::uint32_t version() const = 0;

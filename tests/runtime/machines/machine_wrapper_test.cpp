@@ -101,6 +101,10 @@ public:
     record("needs_time", command);
     return {};
   }
+  [[nodiscard]] std::optional<std::string> without_trace(const command_view& command) const override {
+    record("without_trace", command);
+    return {};
+  }
   [[nodiscard]] bool is_built_in() const override {
     record("is_built_in");
     return {};
@@ -254,6 +258,7 @@ std::vector<std::string> call_all_hooks(machine_wrapper& machine, std::string_vi
       [&] { return machine.retained_events(1, state); },
       [&] { return machine.runs_actors(); },
       [&] { return machine.needs_time(command); },
+      [&] { return machine.without_trace(command); },
       [&] { return machine.is_built_in(); },
       [&] { return machine.is_quick(command); },
       [&] { return machine.user_query_type(request); },

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "runtime/gateway/trace_context.hpp"
+#include "runtime/encoding/trace_context.hpp"
 #include "runtime/observe/span_export.hpp"
 #include "runtime/observe/spans.hpp"
 

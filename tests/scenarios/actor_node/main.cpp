@@ -5,6 +5,7 @@
 #include "quorate/messages.hpp"
 #include "quorate/replicate.hpp"
 #include "tests/scenarios/actor_node/bank.pb.h"
+#include "tests/scenarios/actor_node/inspection.hpp"
 #include "tests/scenarios/actor_node/pools.hpp"
 #include "tests/scenarios/actor_node/workflows.hpp"
 #include <quorate/process.hpp>
@@ -128,6 +129,8 @@ int main(int argc, char** argv) {
   quorate::program_parts parts;
   if (const auto* release = std::getenv("WORKFLOWS"))
     parts.actors = trips::workflows(release);
+  else if (std::getenv("INSPECTION") != nullptr)
+    library::add_to(parts);
   else if (std::getenv("BANK_TIMERS") != nullptr)
     parts.actors = {quorate::replicate<savings_in_group_0, Deposit, GetBalance>("bank"),
                     quorate::replicate<standing_orders, Drip>("orders"),

@@ -88,6 +88,7 @@ struct haggle {
     if (book.quotes > 0)
       options.heartbeat_timeout = std::chrono::milliseconds{book.quotes};
     const auto task = flow.start_perform<Quote>(GetQuote{book.trip, 1}, options);
+    flow.log("haggling with a timeout of ", book.quotes, " ms");
     std::vector<offer> held;
     while (flow.wait_first({task, quorate::flow::signal<offer>(), quorate::flow::signal<Confirm>()}) != 0) {
       const auto signal = flow.receive<offer, Confirm>();

@@ -13,6 +13,7 @@
 #include "runtime/framework/host/actor_batch.hpp"
 #include "runtime/framework/replicated/codec/json_codec.hpp"
 #include "runtime/framework/replicated/event_types.hpp"
+#include "runtime/framework/replicated/trace_link.hpp"
 #include "runtime/machines/actor_machine.hpp"
 #include "runtime/shards/shard_scope.hpp"
 
@@ -39,6 +40,8 @@ void append_actor_event(std::string& out, const effect_wire::Event& event, const
   }
   append_number(out += R"(,"position":)", event.position());
   append_number(out += R"(,"time_ms":)", is_retry ? retried.time_ms() : event.time_ms());
+  if (!event.trace().empty())
+    append_json_string(out += R"(,"traceparent":)", trace_link::traceparent(event.trace()));
   if (is_retry)
     append_bytes_field(out += ',', "consumer", retried.job().consumer());
   if (event.from().has_key())

@@ -130,6 +130,7 @@ std::optional<http_answer> read_json_message(const replicated_actor& actor, cons
   auto& request = std::get<actor_request>(read);
   call.request.key = std::move(request.key);
   call.request.body = std::move(request.body);
+  call.calls_handler = true;
   call.answer = [name = handler.response_name, type = handler.response_type](std::string_view response) {
     auto json = response_to_json(name, response, type);
     return json ? http_answer{.body = std::move(*json)} : unreadable_answer();

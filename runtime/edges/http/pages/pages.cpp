@@ -78,7 +78,8 @@ constexpr std::array<std::string_view, 5> retention_parameters{"max_events", "ma
                                                                "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 4> event_trim_parameters{"from", "before", "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 4> signal_parameters{"start", "timeout_ms", "wait", "ordered"};
-constexpr std::array<std::string_view, 4> show_run_parameters{"key", "consistency", "timeout_ms", "wait"};
+constexpr std::array<std::string_view, 5> show_run_parameters{"key", "details", "consistency", "timeout_ms",
+                                                              "wait"};
 constexpr std::array<std::string_view, 3> run_result_parameters{"key", "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 9> run_list_parameters{
     "status", "prefix", "check", "task_waited_ms", "limit", "from", "consistency", "timeout_ms", "wait"};
@@ -86,6 +87,11 @@ constexpr std::array<std::string_view, 4> end_run_parameters{"key", "reason", "t
 constexpr std::array<std::string_view, 4> retry_run_parameters{"key", "resend", "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 3> erase_run_parameters{"key", "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 3> task_parameters{"task", "timeout_ms", "wait"};
+constexpr std::array<std::string_view, 6> entity_list_parameters{"prefix",      "from",       "limit",
+                                                                 "consistency", "timeout_ms", "wait"};
+constexpr std::array<std::string_view, 6> entity_parameters{"key",         "from",       "limit",
+                                                            "consistency", "timeout_ms", "wait"};
+constexpr std::array<std::string_view, 3> correction_parameters{"key", "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 1> winner_parameters{"node"};
 
 /// It acts on this node alone, and does not need the log.
@@ -300,6 +306,9 @@ constexpr auto table = std::to_array<http_page>({
     {{del}, "/actors/{name}/lease", write, worker_parameters, change_consumer_lease, bytes_answer},
     {{del}, "/actors/{name}/consumer", write, cursor_parameters, remove_consumer, bytes_answer},
     {{get}, "/actors/{name}/events", stream, watch_parameters, watch_actor_events, nullptr, actor_events},
+    {{get}, "/actors/{name}/entities", read, entity_list_parameters, get_entities, bytes_answer},
+    actor_admin_page(get, "/actors/{name}/entity", entity_parameters, get_entity),
+    actor_admin_page(put, "/actors/{name}/entity", correction_parameters, put_entity_row),
     {{post}, "/actors/{name}/{message}", write, message_parameters, post_actor_message, bytes_answer},
     {{get},
      "/pools",

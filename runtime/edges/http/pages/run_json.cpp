@@ -4,6 +4,7 @@
 #include "runtime/edges/http/json_text.hpp"
 #include "runtime/edges/http/pages/kv_json.hpp"
 #include "runtime/framework/replicated/codec/json_codec.hpp"
+#include "runtime/framework/replicated/trace_link.hpp"
 #include "runtime/framework/workflows/step_kinds.hpp"
 
 #include <algorithm>
@@ -60,7 +61,8 @@ void append_step_outcome(std::string& out, const workflow_wire::Step& step,
 }
 
 void append_run_step(std::string& out, const workflow_wire::Step& step, std::uint64_t now_ms,
-                     std::span<const workflow_wire::Report::Progress* const> progress = {}) {
+                     std::span<const workflow_wire::Report::Progress* const> progress = {},
+                     std::span<const workflow_wire::Report::Message* const> messages = {}) {
   append_json_string(out += R"({"step":)", describe_step(step));
   if (step.kind() == workflow_wire::Step::PERFORM)
     append_json_string(out += R"(,"task_type":)", step.types(0));
@@ -80,6 +82,13 @@ void append_run_step(std::string& out, const workflow_wire::Step& step, std::uin
     append_number(out += one == progress.front() ? R"(,"progress":[{"item":)" : R"(,{"item":)", one->item());
     append_bytes_field(out += ',', "text", one->text());
     out += one == progress.back() ? "}]" : "}";
+  }
+  for (const auto* one : messages) {
+    append_number(out += one == messages.front() ? R"(,"messages":[{"item":)" : R"(,{"item":)", one->item());
+    append_stored_value(out, "body",
+                        step.kind() == workflow_wire::Step::RESPOND ? step.result_type() : step.types(0),
+                        one->body());
+    out.append(one->differs() ? R"(,"differs":true)" : "") += one == messages.back() ? "}]" : "}";
   }
   out += R"(,"outcomes":[)";
   // A sleep is stored as a wait that has timed out.
@@ -111,6 +120,7 @@ void append_run(std::string& out, const workflow_wire::Report& report) {
   append_enum_name(out += R"(,"status":)", run_status_names, run.status());
   append_text_if_set(out, "status_text", run.note());
   append_text_if_set(out, "reason", run.reason());
+  append_text_if_set(out, "trace", trace_link::trace_id(run.trace()));
   append_text_if_set(out, "problem", report.problem());
   if (report.continues())
     out += R"(,"continues":true)";
@@ -131,9 +141,10 @@ void append_run(std::string& out, const workflow_wire::Report& report) {
       append_stored_value(out, "result", run.result_type(), run.result());
     out += R"(,"steps":[)";
     for (std::uint32_t position = 0; const auto& step : report.journal().steps()) {
-      const auto own = entries_of_step(report.progress(), position);
-      append_run_step(out += position++ == 0 ? "" : ",", step,
-                      has_ended(run) ? run.ended_ms() : report.now_ms(), own);
+      append_run_step(
+          out += position == 0 ? "" : ",", step, has_ended(run) ? run.ended_ms() : report.now_ms(),
+          entries_of_step(report.progress(), position), entries_of_step(report.messages(), position));
+      ++position;
     }
     out += ']';
   }

@@ -31,6 +31,7 @@ own_request workflow_call(actor_request encoded, std::function<http_answer(std::
   call.request.kind = encoded.is_query ? request_kind::read : request_kind::write;
   call.request.key = std::move(encoded.key);
   call.request.body = std::move(encoded.body);
+  call.calls_handler = true;
   return call;
 }
 

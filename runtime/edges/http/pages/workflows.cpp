@@ -204,6 +204,10 @@ page_result get_workflows(const page_request&, const edge_backend& node) {
 page_result get_run(const page_request& asked, const edge_backend& node) {
   workflow_wire::Show show;
   show.set_with_steps(true);
+  auto with_details = false;
+  if (const auto wrong = asked.query.read_flag("details", with_details))
+    return bad_parameter(*wrong);
+  show.set_with_details(with_details);
   return request_report_of_run(asked, node, workflow_messages::show, show);
 }
 

@@ -38,8 +38,20 @@ std::optional<delivered_calls::call> delivered_calls::find(std::uint64_t id) {
   return one != nullptr ? std::optional{*one} : std::nullopt;
 }
 
+void delivered_calls::set_trace(std::uint64_t id, std::string link) {
+  const std::lock_guard lock{mutex_};
+  traces_.emplace(id, std::move(link));
+}
+
+std::string delivered_calls::trace_of(std::uint64_t id) {
+  const std::lock_guard lock{mutex_};
+  const auto found = traces_.find(id);
+  return found == traces_.end() ? std::string{} : found->second;
+}
+
 void delivered_calls::remove(std::uint64_t id) {
   const std::lock_guard lock{mutex_};
+  traces_.erase(id);
   auto* one = locate(id);
   if (one == nullptr)
     return;

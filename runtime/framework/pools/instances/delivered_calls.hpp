@@ -6,6 +6,7 @@
 #include "actors/errors.hpp"
 #include "actors/ids.hpp"
 
+#include <map>
 #include <mutex>
 #include <optional>
 #include <vector>
@@ -27,6 +28,9 @@ public:
 
   /// \pre IDs ascend
   void add(std::uint64_t id, time_point deadline);
+  /// These two are for the trace_link of a call that has one.
+  void set_trace(std::uint64_t id, std::string link);
+  [[nodiscard]] std::string trace_of(std::uint64_t id);
   void cancel(std::uint64_t id);
   /// Returns whether the call's handler may start.
   [[nodiscard]] bool begin(std::uint64_t id, time_point now);
@@ -40,6 +44,7 @@ private:
   std::mutex mutex_;
   std::vector<call> calls_;  ///< by ID, so that a call needs no allocation; at most half are removed ones
   std::size_t removed_ = 0;
+  std::map<std::uint64_t, std::string> traces_;
 };
 
 }  // namespace quorate

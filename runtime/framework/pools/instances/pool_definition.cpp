@@ -2,6 +2,7 @@
 #include "runtime/framework/pools/instances/pool_definition.hpp"
 
 #include "runtime/framework/handles/call_sender.hpp"
+#include "runtime/framework/replicated/trace_link.hpp"
 
 #include <caf/local_actor.hpp>
 
@@ -11,6 +12,10 @@ std::string instance_state::current_user() const {
   const auto* element = self != nullptr ? self->current_mailbox_element() : nullptr;
   const auto* sender = element != nullptr ? call_sender::of(element->sender) : nullptr;
   return sender != nullptr ? sender->user() : std::string{};
+}
+
+std::string instance_state::current_traceparent() {
+  return trace_link::traceparent(calls.trace_of(current_call()));
 }
 
 std::uint64_t instance_state::current_call() const {

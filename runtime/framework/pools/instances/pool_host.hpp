@@ -12,6 +12,8 @@
 
 namespace quorate {
 
+class handler_outlet;
+
 struct pool_host_setup {
   shared_pools definitions;
   pool_setup roles;  ///< its `pools`, `link_bytes`, `find_policy` and perhaps `lease_clock`
@@ -21,6 +23,7 @@ struct pool_host_setup {
   bool has_threads = true;    ///< false under a deterministic scheduler
   std::string keyspace = {};  ///< the handle_options::keyspace of the instances' handles
   std::uint64_t seed = 0;     ///< makes those deterministic; it must differ between all hosts of a cluster
+  std::shared_ptr<handler_outlet> outlet = {};  ///< for spans; may be null
 };
 
 /// The ways into a running node. They are not used after `pool_host::close` has returned.

@@ -2,12 +2,15 @@
 #include "runtime/framework/pools/instances/supervisor.hpp"
 
 #include "actors/ensure.hpp"
+#include "actors/hash.hpp"
 #include "actors/limits.hpp"
 #include "actors/wording.hpp"
+#include "runtime/framework/effects/handler_outlet.hpp"
 #include "runtime/framework/handles/call_sender.hpp"
 #include "runtime/framework/handles/handle_operation.hpp"
 #include "runtime/framework/pools/instance_group.hpp"
 #include "runtime/framework/pools/key_group.hpp"
+#include "runtime/framework/replicated/trace_link.hpp"
 
 #include <caf/action.hpp>
 #include <caf/actor_system.hpp>
@@ -92,6 +95,7 @@ private:
     std::string user;
     time_point deadline{};
     std::shared_ptr<instance_state> instance = {};  ///< once it is delivered
+    std::unique_ptr<handler_span> span = {};        ///< if it is traced; `ended` has its arrival until then
   };
 
   [[nodiscard]] time_point lease_now() {
@@ -223,8 +227,21 @@ private:
                             payload{"The message " + quoted(handler->name) + " for " + quoted(pool.name()) +
                                     " is malformed, or does not match the call's key."}};
     term->second.group->add({call.id, call.deadline, envelope->key.value_or(""), call.user}, now_);
-    calls_.emplace(call.id,
-                   live_call{&term->second, &codec, std::move(content), std::move(call.user), call.deadline});
+    auto& live = calls_
+                     .emplace(call.id, live_call{&term->second, &codec, std::move(content),
+                                                 std::move(call.user), call.deadline})
+                     .first->second;
+    if (trace_link::continues(envelope->trace)) {
+      const auto id = hash_bytes(hash_bytes(call.id, setup_.node), envelope->trace) | 1U;
+      live.span = std::make_unique<handler_span>(handler_span{std::string{envelope->trace},
+                                                              trace_link::below(envelope->trace, id),
+                                                              "pool",
+                                                              pool.name(),
+                                                              handler->name,
+                                                              {},
+                                                              {},
+                                                              now_});
+    }
     return std::nullopt;
   }
 
@@ -239,6 +256,13 @@ private:
                [to = inbox()](std::uint64_t call, caf::message response) {
                  to.push(instance_responded{call, std::move(response)});
                });
+  }
+
+  void end_span(handler_span span, errc code) const {
+    span.took = now_ - std::exchange(span.ended, {});
+    span.error = code == errc::ok ? "" : to_string(code);
+    if (setup_.outlet)
+      setup_.outlet->write({.spans = {std::move(span)}});
   }
 
   void on(instance_responded& event) {
@@ -333,6 +357,8 @@ private:
       auto& instance = term.instances.at(id.serial);
       call.instance = instance.state;
       instance.state->calls.add(number, call.deadline);
+      if (call.span)
+        instance.state->calls.set_trace(number, call.span->own);
       instance.handle->enqueue(sender_for(instance, call.user), caf::make_message_id(number),
                                std::move(call.content), context());
     }
@@ -343,8 +369,11 @@ private:
                        to.push(instance_probed{key, probe});
                      }));
     for (auto& result : todo.results) {
-      if (const auto call = calls_.extract(result.number); call && call.mapped().instance)
+      const auto call = calls_.extract(result.number);
+      if (call && call.mapped().instance)
         call.mapped().instance->calls.remove(result.number);
+      if (call && call.mapped().span)
+        end_span(std::move(*call.mapped().span), result.code);
       reports_.results.push_back(std::move(result));
     }
     const auto& counts = term.group->counts();

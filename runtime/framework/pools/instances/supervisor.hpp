@@ -8,6 +8,8 @@
 
 namespace quorate {
 
+class handler_outlet;
+
 /// The functions are called on the supervisor's thread, also after the node has stopped.
 struct supervisor_setup {
   std::vector<known_pool> pools;  ///< those of pool_setup
@@ -26,6 +28,7 @@ struct supervisor_setup {
   std::string keyspace;                                               ///< see pool_host_setup
   std::uint64_t seed = 0;                                             ///< likewise
   std::function<bool(const std::string& principal)> is_refused = {};  ///< by access control
+  std::shared_ptr<handler_outlet> outlet = {};                        ///< for spans; may be null
 };
 
 /// Spawns an actor that carries out the decisions of an instance_set for each term. It also decodes calls and encodes responses, so

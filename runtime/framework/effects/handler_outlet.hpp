@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Takes the log lines and spans of a node's handlers. Nothing that a handler computes depends on it.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "actors/ids.hpp"
+
+#include <functional>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+namespace quorate {
+
+namespace limits {
+inline constexpr std::size_t log_line_bytes_max = 1'024;  ///< of a handler's text
+inline constexpr std::size_t log_lines_of_call_max = 100;
+inline constexpr std::int64_t log_lines_per_second = 100;  ///< of a node, after a burst of ten times as many
+}  // namespace limits
+
+/// One call of a handler in a sampled trace. It has no key, body or text of the user's data.
+struct handler_span {
+  std::string cause;  ///< trace_links, of the parent and of this span
+  std::string own;
+  std::string_view kind;  ///< "actor", "workflow" or "pool"
+  std::string actor;
+  std::string message;
+  std::string_view error = {};  ///< a fixed word; empty if it has succeeded
+  duration took{};
+  time_point ended{};  ///< on the clock of actor_meters; 0: just now
+};
+
+/// What one call of a handler has to tell.
+struct handler_notes {
+  std::uint64_t identity = 0;
+  std::vector<std::string> lines = {};
+  std::vector<handler_span> spans = {};
+};
+
+/// Returns `ACTOR "KEY" trace=ID`, without the parts that are missing. Any key becomes printable text.
+[[nodiscard]] std::string describe_entity(std::string_view actor, std::optional<std::string_view> key,
+                                          std::string_view link);
+
+/// Thread-safe. It drops everything while it has no sinks.
+class handler_outlet {
+public:
+  struct sinks {
+    std::function<void(const std::string& line)> log = {};
+    std::function<void(const std::vector<handler_span>&)> trace = {};
+    time_point (*clock)() = nullptr;  ///< without it, lines are not rate-limited
+  };
+
+  /// The earlier ones are not called after this has returned.
+  void connect(sinks given);
+  void write(const handler_notes& notes);
+
+private:
+  [[nodiscard]] bool may_log();
+
+  std::mutex mutex_;
+  sinks sinks_;
+  time_point paid_at_{};  ///< each line moves it further into the future
+  std::uint64_t omitted_ = 0;
+};
+
+/// Gathers the notes of the batch that its thread executes, and writes them at its end. Without one, they are dropped, so only the
+/// replica that has proposed a batch reports it, and a replay of the log does not.
+class batch_notes {
+public:
+  explicit batch_notes(bool is_reported);
+  ~batch_notes();
+  batch_notes(const batch_notes&) = delete;
+  batch_notes& operator=(const batch_notes&) = delete;
+
+  [[nodiscard]] static bool are_wanted();
+  /// Replaces the notes of an earlier execution of the same call, which the executor has undone. \pre are_wanted()
+  static void add(handler_outlet& outlet, handler_notes notes);
+  void write();
+
+private:
+  batch_notes* outer_;
+  handler_outlet* outlet_ = nullptr;
+  std::vector<handler_notes> calls_;
+  std::unordered_map<std::uint64_t, std::size_t> places_;  ///< in `calls_`, by identity
+};
+
+}  // namespace quorate

@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Lists, shows and corrects the entities of one group.
+// Internal header: it may change in any release.
+#pragma once
+
+#include "runtime/framework/effects/entity_requests.hpp"
+#include "runtime/framework/host/command_effects.hpp"
+
+namespace quorate {
+
+/// These two take the query after its tag. They read only the rows that they return, and skip those of other shards.
+[[nodiscard]] machine_answer list_entities(std::string_view query, const store_view& rows,
+                                           const group_location& at);
+[[nodiscard]] machine_answer show_entity(std::string_view query, const store_view& rows,
+                                         const group_location& at);
+
+/// Changes one row if it has the expected version. No handler runs, so timers and fences stay as they are.
+[[nodiscard]] machine_answer correct_entity(const effect_wire::Repair& request, machine_state& rows,
+                                            const group_location& at);
+
+}  // namespace quorate
