@@ -243,6 +243,8 @@ void shard_checks::ended(const run_outcome& group_0,
       const auto seen = one.operations.find(op.number);
       return seen == one.operations.end() ? nullptr : &seen->second;
     });
+    if (one.succeeded && one.work->joins_shards())
+      one.responses.reset();
     if (!one.removed)
       tell(one, &check::ended, run_outcome{&own, replicas(entry.first)});
     else if (one.responses && !one.work->needs_final_read())

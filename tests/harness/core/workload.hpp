@@ -46,6 +46,8 @@ public:
   [[nodiscard]] virtual std::unique_ptr<check> make_check(verdict& result) = 0;
   /// Whether `check::ended` relies on a final `read_all`. If so, it is not called for the shards of a dropped keyspace.
   [[nodiscard]] virtual bool needs_final_read() const { return true; }
+  /// Whether its check adds up the final states of all shards, among which a parent that is kept for a dead node must not count.
+  [[nodiscard]] virtual bool joins_shards() const { return false; }
   /// Called once if the workload is that of a keyspace and not of group 0.
   virtual void run_in(const keyspace_spec&) {}
   /// Names work that the machine has yet to do by itself, such as a timer that is due soon; empty if there is none. A run

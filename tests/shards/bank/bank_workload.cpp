@@ -167,6 +167,7 @@ public:
   }
   [[nodiscard]] client_call read_all() override { return call_of(central_, Audit{}); }
 
+  [[nodiscard]] bool joins_shards() const override { return true; }
   [[nodiscard]] std::unique_ptr<check> make_check(verdict& result) override {
     return std::make_unique<group_check>(result, whole_, central_, workers_);
   }

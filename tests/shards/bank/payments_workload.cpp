@@ -253,6 +253,7 @@ public:
   }
   [[nodiscard]] client_call read_all() override { return ledger_call(central_, Total{}); }
 
+  [[nodiscard]] bool joins_shards() const override { return true; }
   [[nodiscard]] std::unique_ptr<check> make_check(verdict& result) override {
     return std::make_unique<notes_reader>(result, shared_, central_);
   }
