@@ -216,7 +216,10 @@ handle_operation detail::with_later_response(handle_operation signal, const std:
   signal.encode = [encode = signal.encode](const caf::message& request) {
     const auto options = options_in(request);
     check_wait(options.response_timeout, "request_options::response_timeout");
-    return awaiting_response(encode(request), options.idempotency_key);
+    auto encoded = awaiting_response(encode(request), options.idempotency_key);
+    // The group would answer a retry with the first result, which may lack the response.
+    encoded.idempotency.clear();
+    return encoded;
   };
   return signal;
 }

@@ -62,6 +62,17 @@ class ControlCase(workflows_test.WorkflowCase):
 
 
 class ResponseTest(ControlCase):
+    def test_a_retry_gets_its_response_after_the_events_were_erased(self):
+        self.open()
+        self.call("POST", HAGGLE, {"trip": "a"})
+        self.call("POST", OFFER + "?timeout_ms=200", offer("a", 1), status=202, once="odd")
+        self.haggle.complete(self.task_token("a"), {"price": 9})
+        for number in range(8):
+            self.call("POST", HAGGLE, {"trip": f"b{number}"})
+        self.cli("actor", "trim", "--keyspace=trips")
+        retried = self.call("POST", OFFER + "?timeout_ms=2000", offer("a", 1), once="odd")
+        self.assertEqual(retried["response"], {"price": 9})
+
     def test_a_run_responds_at_once_or_later_or_rejects(self):
         self.open()
         listed = {one["name"]: one for one in self.call("GET", "/workflows")["workflows"]}

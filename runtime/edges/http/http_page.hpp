@@ -95,7 +95,9 @@ struct own_request {
   std::function<http_answer(std::string_view body)> answer;
   next_query follow_up = {};  ///< for a read of several rounds, which share one timeout and one authorization
   std::shared_ptr<stream_wait> then = {};  ///< replaces `answer`
-  bool calls_handler = false;              ///< of an actor or a pool, so the request can carry a trace
+  /// Its body has the idempotency key, so the group must not answer a retry with the first result.
+  bool has_idempotency_key = false;
+  bool calls_handler = false;  ///< of an actor or a pool, so the request can carry a trace
 };
 
 /// Makes the gateway update the node's view of the keyspaces behind a barrier, and call the handler again.

@@ -117,7 +117,10 @@ std::variant<http_call, http_answer> call(const http_page& page, const page_requ
   if (auto* wish = std::get_if<stream_wish>(&result))
     return http_call{&page, {}, std::move(*wish)};
   http_call out{.page = &page};
+  auto idempotency_key = asked.fields.idempotency_key;
   if (auto* own = std::get_if<own_request>(&result)) {
+    if (own->has_idempotency_key)
+      idempotency_key = {};
     out.request = std::move(own->request);
     out.answer = std::move(own->answer);
     out.follow_up = std::move(own->follow_up);
@@ -146,8 +149,8 @@ std::variant<http_call, http_answer> call(const http_page& page, const page_requ
   out.ordered = how.ordered;
   out.request.who = asked.who;
   // What one client calls its command says nothing of another one's.
-  if (!asked.fields.idempotency_key.empty() && out.request.kind == request_kind::write)
-    out.request.idempotency = std::string{asked.who.name}.append("\n").append(asked.fields.idempotency_key);
+  if (!idempotency_key.empty() && out.request.kind == request_kind::write)
+    out.request.idempotency = std::string{asked.who.name}.append("\n").append(idempotency_key);
   return out;
 }
 

@@ -62,7 +62,9 @@ std::variant<const message_handler*, http_answer> read_starting_signal(const rep
   if (std::holds_alternative<http_answer>(found))
     return found;
   if (start.request.key != call.request.key)
-    return error_answer(http_error::wrong_field, "The input and the signal have different keys.");
+    return error_answer(http_error::wrong_field,
+                        "The input and the signal have different keys: " + in_quotes(start.request.key) +
+                            " and " + in_quotes(call.request.key) + ".");
   const auto input = parse_envelope(start.request.body.view().substr(1)).value_or(actor_envelope{});
   call.request.body = starting_with({false, {}, call.request.body}, input.message_name, input.message).body;
   return found;
@@ -105,6 +107,7 @@ struct response_reader {
 void await_response(own_request& call, response_reader given, std::string_view id) {
   const auto reader = std::make_shared<response_reader>(std::move(given));
   call.request.body = awaiting_response({false, {}, call.request.body}, id).body;
+  call.has_idempotency_key = true;
   call.answer = [reader](std::string_view result) {
     const auto response = response_in(result);
     return response ? reader->answer(response->outcome()) : unreadable_answer();
