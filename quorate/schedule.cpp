@@ -12,6 +12,9 @@ namespace {
 constexpr std::size_t schedule_name_bytes_max = 255;
 /// The status value has the rule, and must stay below its own limit.
 constexpr std::size_t schedule_argument_bytes_max = std::size_t{8} << 10;
+constexpr std::size_t failure_bytes_max = 2'048;  ///< a key and a reason have less
+/// A time in seconds is far below it.
+constexpr std::int64_t earliest_start_ms = 946'684'800'000;
 constexpr int missed_times_max = 1'000;
 constexpr std::int64_t lateness_max_ms = 60'000;
 /// Beyond this, changes wait for the end of the scheduled run, so that the schedule stays below its limits of steps and bytes.
@@ -27,10 +30,15 @@ schedule_times checked_times(const schedule_rule& rule) {
     throw rejection{"The field overlap must be skip, queue, cancel or allow."};
   if (!std::set<std::string_view>{"latest", "all", "skip"}.contains(rule.missed))
     throw rejection{"The field missed must be latest, all or skip."};
-  if (rule.after_ms < 0 || rule.after_ms > schedule_times::last_ms)
-    throw rejection{"The field after_ms must be 0, or milliseconds since 1970 up to the year 9000."};
+  if (rule.missed == "all" && rule.overlap == "skip")
+    throw rejection{
+        "With missed set to all, overlap must not be skip, which would drop all but the oldest time."};
+  if (rule.after_ms != 0 && (rule.after_ms < earliest_start_ms || rule.after_ms > schedule_times::last_ms))
+    throw rejection{"The field after_ms must be 0, or milliseconds since 1970 from the year 2000 to 9000."};
+  if (rule.last_failure.size() > failure_bytes_max)
+    throw rejection{"The field last_failure is the schedule's own; leave it out."};
   if (rule.cron.empty() == (rule.every_ms == 0))
-    throw rejection{"A schedule needs either the field cron or every_ms."};
+    throw rejection{"A schedule needs either the field cron or every_ms, and not both."};
   return rule.cron.empty() ? schedule_times::every(rule.every_ms) : schedule_times::cron(rule.cron);
 }
 
@@ -54,14 +62,17 @@ public:
 private:
   [[nodiscard]] std::int64_t now_ms() const { return steps_.now().time_since_epoch().count(); }
   [[nodiscard]] schedule_status status() const {
-    return {rule_, rule_.paused ? 0 : times_.after(rule_.after_ms), running_};
+    schedule_status now{rule_, rule_.paused ? 0 : times_.after(rule_.after_ms), running_, rule_.last_failure};
+    now.rule.after_ms = 0;
+    now.rule.last_failure.clear();
+    return now;
   }
 
   void show_status() {
     const auto now = status();
-    steps_.set_status(!running_.empty() ? "waits for " + running_
-                      : rule_.paused    ? "paused"
-                                        : "next at " + utc_text(now.next_ms));
+    const auto plan = rule_.paused ? "paused" : "next at " + utc_text(now.next_ms);
+    steps_.set_status((running_.empty() ? plan : "waits for " + running_) +
+                      (now.last_failure.empty() ? "" : "; last failure: " + now.last_failure));
     steps_.set_status_value(now);
   }
 
@@ -109,7 +120,11 @@ private:
     } catch (const rejection& e) {
       return steps_.reject(wanted, e.what());
     }
-    rule_ = wanted->rule;
+    const auto earlier = std::exchange(rule_, wanted->rule);
+    rule_.last_failure = earlier.last_failure;
+    if (rule_.after_ms == 0 && !earlier.paused && rule_.cron == earlier.cron &&
+        rule_.every_ms == earlier.every_ms)
+      rule_.after_ms = earlier.after_ms;
     begin_rule();
     steps_.respond(wanted, status());
   }
@@ -122,7 +137,12 @@ private:
       return target_.send(steps_, due);
     running_ = due.key;
     show_status();
-    wait_for_run(target_.call(steps_, due));
+    const auto started = target_.call(steps_, due);
+    wait_for_run(started);
+    const auto failure = started.failure();
+    rule_.last_failure = failure ? due.key + ": " + *failure : "";
+    if (failure)
+      steps_.log("a scheduled run has failed: ", rule_.last_failure);
     running_.clear();
     if (rule_.overlap == "skip")
       rule_.after_ms = std::max(rule_.after_ms, now_ms());

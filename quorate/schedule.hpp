@@ -27,8 +27,11 @@ struct schedule_rule {
   std::string missed = "latest";
   bool paused = false;
   std::string argument = {};  ///< for scheduled_run; up to 8 KiB
-  std::int64_t after_ms = 0;  ///< only later times count; 0: those from now on
-  QUORATE_FIELDS(schedule_rule, name, cron, every_ms, overlap, missed, paused, argument, after_ms)
+  /// Only later times count. With 0, these are the times from now on, and after a change those that still wait.
+  std::int64_t after_ms = 0;
+  std::string last_failure = {};  ///< the schedule keeps schedule_status::last_failure here
+  QUORATE_FIELDS(schedule_rule, name, cron, every_ms, overlap, missed, paused, argument, after_ms,
+                 last_failure)
 };
 
 /// Replaces the rule of the schedule with this name. The response is its new `schedule_status`.
@@ -38,10 +41,12 @@ struct change_schedule {
 };
 
 struct schedule_status {
-  schedule_rule rule;
-  std::int64_t next_ms = 0;  ///< the first time after `rule.after_ms`; 0 while it is paused
+  schedule_rule rule;        ///< without its last two fields, so it can be edited and sent back
+  std::int64_t next_ms = 0;  ///< the first time that it has not handled; 0 while it is paused
   std::string running = {};  ///< the key of the run that it waits for
-  QUORATE_FIELDS(schedule_status, rule, next_ms, running)
+  /// The key of the last run that it has waited for and why that has failed; empty if it has not.
+  std::string last_failure = {};
+  QUORATE_FIELDS(schedule_status, rule, next_ms, running, last_failure)
 };
 
 /// The argument of the function that makes the input of a scheduled run.
@@ -72,6 +77,7 @@ struct workflow_schedule {
   struct started_run {
     awaitable end;
     std::function<void()> cancel;
+    std::function<std::optional<std::string>()> failure;  ///< once it has ended
   };
 
   void run(const schedule_rule& rule, flow& steps) const;
@@ -100,7 +106,11 @@ template <class Flow, class MakeInput>
   };
   const auto call = [=](flow& steps, const scheduled_run& due) {
     const auto step = steps.start_call<Flow>(target, make_input(due));
-    return workflow_schedule::started_run{step, [step, &steps] { steps.cancel(step); }};
+    const auto failure = [step, &steps] {
+      const auto result = steps.wait(step);
+      return result || result.cancelled() ? std::nullopt : std::optional{result.reason()};
+    };
+    return workflow_schedule::started_run{step, [step, &steps] { steps.cancel(step); }, failure};
   };
   return detail::define_schedule(std::move(name), {send, call});
 }

@@ -24,6 +24,8 @@ std::string next_times(std::string_view cron) {
 struct planner {
   static std::vector<quorate::replicated_actor> actors() {
     auto all = release([](const Begin& begin, quorate::flow& flow) {
+      if (begin.number < 0)
+        throw quorate::rejection{"not today"};
       flow.sleep(std::chrono::seconds{begin.number});
       return std::string{};
     });
@@ -53,11 +55,14 @@ struct planner {
     REQUIRE(shown);
     return shown->status_value<quorate::schedule_status>().value_or(quorate::schedule_status{});
   }
+  std::chrono::milliseconds until_first_time() {
+    const auto started = cluster.call(plans, quorate::show_run{"p"}).value().started;
+    return std::chrono::milliseconds{status().next_ms} - started.time_since_epoch();
+  }
   /// Creates the schedule, and runs until a second after its first time.
   void begin(const quorate::schedule_rule& rule) {
     REQUIRE(cluster.call(plans, rule) == true);
-    const auto now = status();
-    cluster.run_for(std::chrono::milliseconds{now.next_ms - now.rule.after_ms} + 1s);
+    cluster.run_for(until_first_time() + 1s);
   }
 
   quorate::test_cluster cluster{{.shards = 2}, actors()};
@@ -125,13 +130,38 @@ TEST_CASE("a schedule follows its rule for missed times") {
     REQUIRE(p.cluster.call(
         p.plans, quorate::schedule_rule{
                      .name = "p", .cron = "@hourly", .overlap = "queue", .missed = missed, .argument = "0"}));
-    const auto now = p.status();
-    p.cluster.skip(std::chrono::milliseconds{now.next_ms - now.rule.after_ms});
+    p.cluster.skip(p.until_first_time());
     p.cluster.run_for(10s);
     p.cluster.skip(3h + 10min);
     p.cluster.run_for(10s);
     CHECK_MESSAGE(p.runs() == runs, missed);
   }
+}
+
+TEST_CASE("a rule that is read, edited and sent back keeps the queue, and does not make up a pause") {
+  planner p;
+  p.begin({.name = "p", .every_ms = 10'000, .overlap = "queue", .missed = "all", .argument = "35"});
+  const auto edit = [&](bool is_paused) {
+    auto rule = p.status().rule;
+    rule.paused = is_paused;
+    rule.argument = "0";
+    REQUIRE(p.cluster.call(p.plans, quorate::change_schedule{rule}));
+  };
+  p.cluster.run_for(22s);
+  edit(false);
+  p.cluster.run_for(14s);
+  edit(true);
+  p.cluster.run_for(30s);
+  edit(false);
+  p.cluster.run_for(6s);
+  CHECK(p.runs() == "0 10 20 30 70 ");
+}
+
+TEST_CASE("a schedule shows why its last run was refused") {
+  planner p;
+  p.begin({.name = "p", .every_ms = 10'000, .argument = "-1"});
+  CHECK(p.status().last_failure.ends_with("Z: not today"));
+  CHECK(contains(p.cluster.call(p.plans, quorate::show_run{"p"})->status_text, "not today"));
 }
 
 TEST_CASE("a schedule is changed, paused and cancelled, and refuses a wrong rule") {
@@ -152,8 +182,13 @@ TEST_CASE("a schedule is changed, paused and cancelled, and refuses a wrong rule
   REQUIRE(p.cluster.call(p.plans, quorate::cancel_run{"p"}));
   p.cluster.run_for(30s);
   CHECK(p.runs() == "0 50 ");
-  for (const auto& wrong :
-       {quorate::schedule_rule{"p"}, {"p", "@daily", 1'000}, {"p", "", 999}, {"", "@daily"}, {"p", "x"}})
+  for (const auto& wrong : {quorate::schedule_rule{"p"},
+                            {"p", "@daily", 1'000},
+                            {"p", "", 999},
+                            {"", "@daily"},
+                            {"p", "x"},
+                            {"p", "@daily", 0, "skip", "all"},
+                            {.name = "p", .cron = "@daily", .after_ms = 1'799'150'400}})
     CHECK(p.cluster.call(p.plans, wrong).error() == quorate::request_error::rejected);
   CHECK(p.cluster.call(p.plans, rule) == true);
 }

@@ -47,10 +47,10 @@ std::vector<std::string_view> split_text(std::string_view text, std::string_view
 }
 
 [[noreturn]] void refuse_field(const cron_field& field, std::string_view text) {
-  throw rejection{"The " + std::string{field.name} + " of the cron expression is " + quorate::quoted(text) +
-                  ". Use *, or values from " + std::to_string(field.least) + " to " +
-                  std::to_string(field.most) +
-                  " in lists, ascending ranges and steps, such as 1,3-5 or */2."};
+  throw rejection{
+      "The " + std::string{field.name} + " of the cron expression is " + quorate::quoted(text) +
+      ". Use *, or values from " + std::to_string(field.least) + " to " + std::to_string(field.most) +
+      " in lists, ascending ranges and steps, such as 1,3-5 or */2. A step has the same upper limit."};
 }
 
 std::optional<unsigned> number_in(std::string_view text) {
