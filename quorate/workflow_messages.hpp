@@ -135,7 +135,7 @@ struct run_page {
 /// `complete_task` or `fail_task`.
 [[nodiscard]] caf::error defer_task();
 
-// These three take an event_info::token, and need a worker's grants. One that is late or repeated changes nothing.
+// These three take an event_info::token, and need a worker's grants. One that is repeated, or for a step that has ended, changes nothing.
 
 /// Shows that the attempt is alive. It needs feature level 9.
 struct task_heartbeat {

@@ -75,6 +75,26 @@ TEST_CASE("an attempt ends when its heartbeats stop, and the next one gets its p
   CHECK(o.result("a") == "The worker has sent no heartbeat in time.");
 }
 
+TEST_CASE("an outage of the cluster does not count as a missing heartbeat") {
+  office o{one_task({.attempts_max = 1, .heartbeat_timeout = 3s})};
+  idle_worker worker{o, true};
+  o.start("a");
+  o.cluster.run_for(2s);
+  REQUIRE(goes_on(o, worker.attempts.at(0)));
+  o.cluster.skip(1min);
+  o.cluster.run_for(1500ms);
+  REQUIRE(goes_on(o, worker.attempts.at(0)));
+  o.cluster.skip(1min);
+  CHECK(o.result("a") == "The worker has sent no heartbeat in time.");
+}
+
+TEST_CASE("a cancelled task that no worker has begun ends at its heartbeat timeout") {
+  office o{one_task({.heartbeat_timeout = 3s})};
+  o.start("a");
+  REQUIRE(o.cluster.call(o.runs, Nudge{"a"}));
+  CHECK(o.result("a") == "cancelled");
+}
+
 TEST_CASE("a worker learns of a cancellation, and decides the task's result") {
   office o{one_task({})};
   idle_worker worker{o, true};

@@ -58,7 +58,7 @@ caf::result<std::int64_t> count_up(quorate::cluster_access& cluster, const Squar
 }
 
 std::string race(const Begin& begin, quorate::flow& flow) {
-  const auto work = flow.start_perform<std::int64_t>(Square{begin.number});
+  const auto work = flow.start_perform<std::int64_t>(Square{begin.number}, {.heartbeat_timeout = 1min});
   const auto deadline = flow.start_sleep(1h);
   if (flow.wait_first({work, deadline, flow.signal<Nudge>()}) != 0)
     flow.cancel(work);

@@ -123,6 +123,9 @@ void run_progress::cancel_step(workflow_wire::Step& step) {
   // No worker has a task between its attempts.
   else if (step.kind() == workflow_wire::Step::SLEEP || step.items(0).has_again_ms())
     store_.add_outcome(step, 0, cancelled_outcome(), now_ms_);
+  // If no worker has it, its heartbeat timeout ends it.
+  else if (step.heartbeat_ms() != 0 && step.items(0).beat_ms() == 0)
+    step.mutable_items(0)->set_beat_ms(now_ms_);
 }
 
 const workflow_wire::Step* run_progress::first_timeout() const {

@@ -74,6 +74,7 @@ void fail_attempt(run_store& stored, workflow_wire::Step& step, int item, const 
   step.set_last_failure(reason.substr(0, limits::run_text_bytes_max));
   state.set_attempt(state.attempt() + 1);
   state.clear_beat_ms();
+  state.clear_is_spared();
   if (step.kind() != workflow_wire::Step::PERFORM)
     return state.set_again_ms(now_ms);
   if (step.cancel_requested())
@@ -112,6 +113,7 @@ workflow_wire::Report record_heartbeat(run_store& stored, const workflow_wire::E
   auto& step = *stored.open_step_at(beat.ticket().step());
   const auto item = static_cast<int>(beat.ticket().item());
   step.mutable_items(item)->set_beat_ms(now_ms);
+  step.mutable_items(item)->clear_is_spared();
   if (beat.has_progress())
     stored.write_progress(step, item, beat.progress());
   return report_on_task(&step);
@@ -133,9 +135,17 @@ void fail_silent_attempts(run_store& stored, std::uint64_t now_ms) {
       if (deadline_ms(step, step.items(item)) <= now_ms)
         silent.emplace_back(stored.position_of(step), item);
   });
-  for (const auto& [position, item] : silent)
-    fail_attempt(stored, *stored.open_step_at(position), item, "The worker has sent no heartbeat in time.",
-                 now_ms);
+  for (const auto& [position, item] : silent) {
+    auto& step = *stored.open_step_at(position);
+    auto& state = *step.mutable_items(item);
+    // The group may have been unable to take heartbeats too.
+    if (now_ms > deadline_ms(step, state) + heartbeat_lateness_max_ms && !state.is_spared()) {
+      state.set_is_spared(true);
+      state.set_beat_ms(now_ms);
+    } else {
+      fail_attempt(stored, step, item, "The worker has sent no heartbeat in time.", now_ms);
+    }
+  }
 }
 
 std::uint64_t unserved_tasks(const workflow_wire::Step& step) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tests/shards/bank/auctions_audit.hpp"
 
+#include "runtime/framework/workflows/run_tasks.hpp"
 #include "tests/shards/bank/auctions.hpp"
 
 #include <deque>
@@ -68,8 +69,10 @@ public:
       has_failed_ = has_failed_ || (note.id == attempt_ && note.how == outcome::failed);
     else if (note.what == fact::closed)
       is_cancelled_ = true;
-    // The turn that has run the function has looked at the time too.
-    if (note.what < fact::started && is_overdue)
+    // The turn that has run the function has looked at the time too. A late one may spare the attempt.
+    if (note.what < fact::started && is_overdue &&
+        std::cmp_less_equal(note.time_ms - last_ms_.value_or(0) - heartbeat_timeout.count(),
+                            heartbeat_lateness_max_ms))
       is_expired_ = true;
   }
 
