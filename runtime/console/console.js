@@ -7,6 +7,7 @@ import {Activity} from "./activity.js";
 import {Actors} from "./actors.js";
 import {Failed, Field, Quiet} from "./controls.js";
 import {Data} from "./data.js";
+import {Entities} from "./entities.js";
 import {duration} from "./format.js";
 import {Keyspaces} from "./keyspaces.js";
 import {RoundTrips} from "./latency.js";
@@ -23,6 +24,7 @@ const allTabs = {
   cluster: "Cluster",
   keyspaces: "Keyspaces",
   actors: "Actors",
+  entities: "Entities",
   workflows: "Workflows",
   pools: "Pools",
   data: "Data",
@@ -34,7 +36,8 @@ const page = {
   me: null, // what GET /access/me says; null: log in first
   admin: false,
   grants: [], // of the user's custom roles
-  workflows: [], // of the node's program
+  actors: [], // of the node's program
+  workflows: [], // likewise
   started: false,
   problem: "", // why there is a form to log in, or no figures
   askedAt: 0, // since when the node owes an answer; 0: it owes none
@@ -44,7 +47,8 @@ const page = {
   notice: "",
 };
 
-const isOffered = id => ({pools: view.hasPools, workflows: page.workflows.length > 0})[id] ?? true;
+const isOffered = id =>
+  ({pools: view.hasPools, entities: page.actors.length > 0, workflows: page.workflows.length > 0})[id] ?? true;
 const tabs = () => Object.entries(allTabs).filter(([id]) => isOffered(id));
 const tab = () => tabs().find(([id]) => location.hash.split("?")[0] === `#${id}`)?.[0] ?? "cluster";
 
@@ -79,10 +83,11 @@ async function enter() {
     const grants = unlimited ? [] : await grantsOf(me.roles ?? []);
     const admin = unlimited || grants.some(g => g.verbs?.includes("admin"));
     Object.assign(page, {me, admin, grants, pausedUntil: 0, problem: ""});
-    ask("/workflows").then(
-      ({workflows}) => Object.assign(page, {workflows}),
-      () => {},
-    );
+    for (const list of ["actors", "workflows"])
+      ask(`/${list}`).then(
+        answer => Object.assign(page, {[list]: answer[list]}),
+        () => {},
+      );
   } catch (error) {
     if (error.status !== 401) throw error;
     page.me = null;
@@ -220,7 +225,7 @@ function App() {
   const {me, admin, dialog} = page;
   const link = ([id, name]) => html`<a href="#${id}" aria-current=${id === tab() ? "page" : undefined}>${name}</a>`;
   const keyspaces = view.cluster ? Keyspaces : Cluster;
-  const pages = {actors: Actors, workflows: Workflows, pools: Pools, data: Data, access: Access};
+  const pages = {actors: Actors, entities: Entities, workflows: Workflows, pools: Pools, data: Data, access: Access};
   const shown = {cluster: Cluster, keyspaces, ...pages}[tab()];
   return html`
     <header class="top">
@@ -233,7 +238,7 @@ function App() {
     </header>
     <${Banner} />
     <main class=${silent() ? "stale" : ""}>
-      <${shown} view=${view} me=${me} grants=${page.grants} mayChange=${admin} workflows=${page.workflows} />
+      <${shown} view=${view} me=${me} grants=${page.grants} mayChange=${admin} actors=${page.actors} workflows=${page.workflows} />
     </main>
     <p id="notice" role="status">${page.notice}</p>
     ${dialog && html`<${Dialog} key=${dialog.id ?? dialog.title} ...${dialog} close=${closeDialog} />`}

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The buttons, fields and tables that all tabs share.
 import {html} from "./preact-htm.js";
+import {cut} from "./format.js";
 
 /** A button that looks like a word. `label` names it where its own words do not say enough. */
 export const Quiet = ({act, label, children, ...rest}) =>
@@ -42,3 +43,23 @@ export const Table = ({look, head, none, children}) =>
   </div>`;
 
 export const Failed = ({text}) => html`<p role="alert" class="failed">${text}</p>`;
+
+/**
+ * The links between the pages of a list. `from` is empty on the first.
+ * @param {{from: string, next?: string | null, go: (from: string) => void}} props
+ */
+export const Pager = ({from, next, go}) => html`<p>
+  ${from && html`<${Quiet} act=${() => go("")}>First page<//> `}
+  ${next && html`<${Quiet} act=${() => go(next)}>Next page<//>`}
+</p>`;
+
+const unfoldedMax = 300;
+
+/**
+ * A text of which only the beginning is shown, until it is clicked.
+ * @param {{text: string}} props
+ */
+export const Folded = ({text}) =>
+  text.length <= unfoldedMax
+    ? text
+    : html`<details><summary>${cut(text, unfoldedMax / 2)}</summary><pre tabindex="0">${text}</pre></details>`;

@@ -25,7 +25,7 @@ const formats = [
 const titleOf = ({keyspace, key}) => `${cut(keyText(key), 80)}${keyspace && ` in ${keyspace}`}`;
 
 /** @param {Bytes} value */
-function valueFields(value) {
+export function valueFields(value) {
   const {format, text} = valueText(value);
   return html`<label>
       <span>Value</span><textarea name="value" class="code" rows="12" spellcheck=${false} defaultValue=${text} />
@@ -34,7 +34,7 @@ function valueFields(value) {
 }
 
 /** @param {FormData} form */
-const valueIn = form => parseValue(`${form.get("value")}`, `${form.get("format")}`);
+export const valueIn = form => parseValue(`${form.get("value")}`, `${form.get("format")}`);
 
 /** @param {Target} target its key is the suggested prefix */
 export function createKey({keyspace, key: prefix, changed}) {

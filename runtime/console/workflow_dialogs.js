@@ -5,6 +5,7 @@
 import {html} from "./preact-htm.js";
 import {encode, keyText} from "./bytes.js";
 import {Failed, Field, Select, Tick} from "./controls.js";
+import {checkedJson} from "./exact_json.js";
 import {cut} from "./format.js";
 import {ask} from "./node.js";
 
@@ -48,19 +49,6 @@ const messageArea = (name, label, type) =>
 
 /** @type {(form: FormData, name: string) => string} */
 const textIn = (form, name) => `${form.get(name)}`.trim();
-
-/**
- * Returns the text, after checking that it is one JSON value and can thus be part of a body.
- * @type {(text: string, name: string) => string}
- */
-function checkedJson(text, name) {
-  try {
-    JSON.parse(text);
-    return text;
-  } catch (error) {
-    throw new Error(`The ${name} is not valid JSON: ${/** @type {Error} */ (error).message}`);
-  }
-}
 
 /** @type {(root: string, workflow: Workflow) => object} */
 export const startDialog = (root, workflow) => ({

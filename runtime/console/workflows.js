@@ -4,26 +4,26 @@
 import {html, useEffect, useState} from "./preact-htm.js";
 import {openDialog} from "./actions.js";
 import {encode, keyText, percentEncoded} from "./bytes.js";
-import {Failed, Field, Quiet, Select, Table} from "./controls.js";
+import {Failed, Field, Pager, Quiet, Select, Table} from "./controls.js";
+import {parseExcept} from "./exact_json.js";
 import {clock, cut, duration} from "./format.js";
 import {ask} from "./node.js";
+import {RunTimeline} from "./run_timeline.js";
 import {keyOf, signalDialog, startDialog, taskDialog} from "./workflow_dialogs.js";
 
 /**
- * @typedef {{status: string, result?: unknown, reason?: string}} Outcome
- * @typedef {{item: number, text?: string, text_base64?: string}} Progress
- * @typedef {{step: string, began_ms: number, waited_ms: number, ended_ms?: number, cancelled?: boolean,
- *            cancel_requested?: boolean, winner?: number, progress?: Progress[], last_failure?: string,
- *            outcomes: Outcome[]}} Step
+ * @typedef {import("./exact_json.js").Json} Json
+ * @typedef {import("./run_timeline.js").Step} Step
  * @typedef {{key?: string, key_base64?: string, status: string, status_text?: string, reason?: string,
- *            started_ms: number, ended_ms?: number, waiting?: Step, input?: unknown, result?: unknown,
- *            status_value?: unknown, steps?: Step[]}} Run
+ *            started_ms: number, ended_ms?: number, waiting?: Step, input?: Json, result?: Json,
+ *            status_value?: Json, steps?: Step[], problem?: string, trace?: string}} Run
  * @typedef {import("./workflow_dialogs.js").Workflow} Workflow
  */
 
 const pollMs = 2000;
 const textMax = 300;
 const statuses = ["running", "stopped", "completed", "failed", "cancelled", "terminated"];
+const jsonFields = ["input", "status_value", "result", "body"];
 
 /**
  * Requests `path` repeatedly. A refused user is not asked again, because each refusal is audited.
@@ -35,8 +35,8 @@ function usePolled(path) {
     let shown = true;
     async function poll() {
       try {
-        const answer = document.hidden ? null : await ask(path);
-        if (shown && answer) setGot({path, answer});
+        const text = document.hidden ? null : await (await ask(path, {raw: true})).text();
+        if (shown && text) setGot({path, answer: parseExcept(text, jsonFields)});
       } catch (error) {
         const {message, status} = /** @type {Error & {status: number}} */ (error);
         if (shown) setGot({path, problem: message});
@@ -96,46 +96,20 @@ function controlAll(root, query, verb, selection) {
   return html` <${Quiet} act=${() => openDialog(dialog)}>${verb} all<//>`;
 }
 
-/**
- * The text of a wait lists its candidates, but only the first few of many.
- * @type {(wait: string, winner: number) => string}
- */
-function winnerText(wait, winner) {
-  const name = wait.match(/^wait for the first of (.*?)(, \.\.\.)?$/)?.[1].split(", ")[winner];
-  return `won by ${name ?? `candidate ${winner + 1}`}`;
-}
-
-/** @param {Step} step */
-function progressText({progress = []}) {
-  const isNumbered = progress.some(({item}) => item > 0);
-  const texts = progress.map(
-    ({item, text, text_base64}) => (isNumbered ? `task ${item + 1}: ` : "") + (text ?? keyText(atob(text_base64 ?? ""))),
-  );
-  return texts.join("; ");
-}
-
-/** @param {Step} step */
-function outcomeText(step) {
-  if (step.cancelled) return "cancelled";
-  if (step.winner !== undefined) return winnerText(step.step, step.winner);
-  const state = step.cancel_requested ? "being cancelled" : "open";
-  if (!step.ended_ms) return step.last_failure ? `${state}; last failure: ${step.last_failure}` : state;
-  const texts = step.outcomes.map(
-    ({status, result, reason}) => JSON.stringify(result) ?? (reason ? `${status}: ${reason}` : status),
-  );
-  return texts.join(", ") || "ok";
-}
-
 /** @param {{root: string, runKey: string, mayChange: boolean, erased: () => void}} props */
 function RunSteps({root, runKey, mayChange, erased}) {
+  // The details need `admin`, and each refusal is audited.
+  const details = mayChange ? "&details=true" : "";
   /** @type {{answer?: Run, problem?: string}} */
-  const {answer: run, problem} = usePolled(`${root}/run?key=${percentEncoded(runKey)}`);
+  const {answer: run, problem} = usePolled(`${root}/run?key=${percentEncoded(runKey)}${details}`);
   if (!run) return problem && html`<${Failed} text=${problem} />`;
   const facts = {
-    Input: JSON.stringify(run.input),
-    "Status value": JSON.stringify(run.status_value),
-    Result: JSON.stringify(run.result),
+    Input: run.input,
+    "Status value": run.status_value,
+    Result: run.result,
     Reason: run.reason,
+    Problem: run.problem === run.reason ? undefined : run.problem,
+    "Trace ID": run.trace,
   };
   return html`<section id="run">
     <h2>${keyText(runKey)} <small>${run.status}</small></h2>
@@ -145,20 +119,7 @@ function RunSteps({root, runKey, mayChange, erased}) {
       ${mayChange && run.status === "stopped" && control(root, runKey, "Retry", "The run continues from its last step.")}
       ${mayChange && run.ended_ms && control(root, runKey, "Erase", "The run and its result are erased, and its key can start again.", erased)}
     </p>
-    <${Table} look="actors numbered" head=${["#No.", "Step", "Began", "#Waited", "Outcome"]} none="The run has no steps.">
-      ${(run.steps ?? []).map(
-        (step, index) => html`<tr>
-          <td>${index + 1}</td>
-          <th scope="row" class="left">${step.step}</th>
-          <td class="left">${clock(step.began_ms)}</td>
-          <td>${duration(step.waited_ms)}</td>
-          <td class="left">
-            ${cut(outcomeText(step), textMax)}
-            ${step.progress && html`<p class="dim">Progress: ${cut(progressText(step), textMax)}</p>`}
-          </td>
-        </tr>`,
-      )}
-    <//>
+    <${RunTimeline} steps=${run.steps ?? []} hasQuestions=${mayChange} />
   </section>`;
 }
 
@@ -180,10 +141,7 @@ function RunList({root, query, mayChange}) {
   const head = ["Key", "Status", "Started", "Waits in", "#For", "Text or reason"];
   return html`<section id="runs">
       <${Table} look="actors" head=${head} none="No run on this page matches.">${page.runs.map(row)}<//>
-      <p>
-        ${from && html`<${Quiet} act=${() => setFrom("")}>First page<//> `}
-        ${page.next && html`<${Quiet} act=${() => setFrom(page.next)}>Next page<//>`}
-      </p>
+      <${Pager} from=${from} next=${page.next} go=${setFrom} />
     </section>
     ${selected !== null && html`<${RunSteps} root=${root} runKey=${selected} mayChange=${mayChange} erased=${() => select(null)} />`}`;
 }

@@ -4,16 +4,19 @@
 //   QUORATE_CONSOLE_NODES     addresses of three nodes, n1 to n3: https://127.0.0.1:8101,…
 //   QUORATE_CONSOLE_CONTROL   a URL that takes POST /kill/n2, /start/n2, /stop/n1, /wipe/n3, /start/n4 (non-voting), and responds when that is done
 //   QUORATE_CONSOLE_WORKFLOWS the address of a node of another cluster, with workflows, which POST /start/workflows starts
+//   QUORATE_CONSOLE_ENTITIES  likewise, with entities, for POST /start/entities
 //   QUORATE_CONSOLE_USER, QUORATE_CONSOLE_PASSWORD   an administrator
 //   QUORATE_CONSOLE_PICTURE   a file for a picture of the page (PNG)
 //   QUORATE_CHROMIUM          the browser (/usr/bin/chromium)
 import {readFileSync} from "node:fs";
 import {createRequire} from "node:module";
 import {checkActorTables, checkTroubles} from "./actors_test.mjs";
+import {checkEntities, checkExactEntities} from "./entities_test.mjs";
 import {checkKeys} from "./keys_test.mjs";
 import {checkPlacementView, checkTolerance} from "./keyspaces_test.mjs";
 import {checkOutages} from "./outages_test.mjs";
 import {checkPoolTables} from "./pools_test.mjs";
+import {checkTimeline} from "./timeline_test.mjs";
 import {checkWorkflowDialogs, checkWorkflows} from "./workflows_test.mjs";
 
 // Not `import`: that does not look into NODE_PATH, where run.sh has put the packages.
@@ -375,8 +378,11 @@ try {
   await checkTroubles(tools);
   await checkActorTables({page, check, expect, has, noFaults, attack, picture});
   await checkPoolTables({page, check, expect, has, noFaults, attack});
+  await checkExactEntities({...tools, has});
   await checkWorkflows({page, check, expect, has, noFaults, attack});
   await checkWorkflowDialogs({...tools, has, attack, address: process.env.QUORATE_CONSOLE_WORKFLOWS});
+  await checkEntities({...tools, has, attack, address: process.env.QUORATE_CONSOLE_ENTITIES});
+  await checkTimeline({...tools, has, attack});
 } catch (error) {
   ++failures;
   console.log(`FAILED  ${error.message}`);

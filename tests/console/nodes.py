@@ -3,7 +3,8 @@
 """Runs a program beside three real nodes with TLS, and returns its exit code.
 
 The program finds the nodes in QUORATE_CONSOLE_* (see console_test.mjs) and QUORATE_OBSERVE_* (see
-tests/observe/live.py). On request, a node with workflows starts as a cluster of its own.
+tests/observe/live.py). On request, a node with workflows and one with entities start, each as a
+cluster of its own.
 """
 import argparse
 import contextlib
@@ -40,24 +41,26 @@ def run_beside_nodes(command: list[str]) -> int:
     # The module reads QUORATE_BUILD when it is imported.
     from cluster import BUILD, Cluster
 
-    def start_workflows() -> None:
-        [node] = single.start(program=BUILD / "tests/scenarios/actor_node/actor_node", WORKFLOWS="haggling")
+    def start_actors(own: Cluster, keyspace: str, **environment: str) -> None:
+        [node] = own.start(program=BUILD / "tests/scenarios/actor_node/actor_node", **environment)
         node.ok("PUT", f"/access/users/{USER}?wait=true", {"password": PASSWORD, "roles": ["admin"]})
-        node.ok("PUT", "/keyspaces/trips", {"shards": 2, "replicas": 1, "machine": "services"})
-        node.wait_until_stable("trips")
+        node.ok("PUT", f"/keyspaces/{keyspace}", {"shards": 2, "replicas": 1, "machine": "services"})
+        node.wait_until_stable(keyspace)
 
-    with Cluster() as cluster, Cluster(1) as single:
+    with Cluster() as cluster, Cluster(1) as single, Cluster(1) as library:
         voters = cluster.start()
         voters[0].ok("PUT", f"/access/users/{USER}?wait=true", {"password": PASSWORD, "roles": ["admin"]})
         actions = {f"/{verb}/{node.name}": getattr(node, verb)
                    for node in voters for verb in ("start", "stop", "kill", "wipe")}
         actions["/start/n4"] = lambda: cluster.join(zone="west", shards=False)
         actions["/kill/n4"] = lambda: cluster.nodes.pop(3).kill()
-        actions["/start/workflows"] = start_workflows
+        actions["/start/workflows"] = lambda: start_actors(single, "trips", WORKFLOWS="haggling")
+        actions["/start/entities"] = lambda: start_actors(library, "shelves", INSPECTION="1")
         urls = ",".join(f"https://{node.address}" for node in voters)
         result = subprocess.run(command, env=os.environ | {
             "QUORATE_CONSOLE_NODES": urls,
             "QUORATE_CONSOLE_WORKFLOWS": f"https://{single.nodes[0].address}",
+            "QUORATE_CONSOLE_ENTITIES": f"https://{library.nodes[0].address}",
             "QUORATE_CONSOLE_CONTROL": cluster.enter_context(control_server(actions)),
             "QUORATE_CONSOLE_USER": USER,
             "QUORATE_CONSOLE_PASSWORD": PASSWORD,

@@ -12,7 +12,9 @@ export async function checkWorkflows({page, check, expect, has, noFaults, attack
     {item: 0, text: "half"},
     {item: 2, text_base64: "/w=="},
   ];
-  const tasks = {step: "perform Pack (3 times)", began_ms: 1, waited_ms: 0, progress, outcomes: []};
+  const messages = [{item: 0, body: {box: "x".repeat(400), last: 1}, differs: true}];
+  const tasks = {step: "perform Pack (3 times)", began_ms: 18_001, waited_ms: 36_000, progress, messages, outcomes: []};
+  const problem = `The workflow throws an exception: ${attack}`;
   const race = {...asked, step: "wait for the first of step 1, step 2, ...", winner: 2, outcomes: []};
   const run = {key_base64: "/yY=", status: "stopped", reason: attack, started_ms: 1, waiting: open};
   await page.evaluate(
@@ -37,7 +39,7 @@ export async function checkWorkflows({page, check, expect, has, noFaults, attack
     },
     {
       "/keyspaces/k/workflows/w/runs?limit=25&from=&status=&prefix=": {runs: [run], next: null},
-      "/keyspaces/k/workflows/w/run?key=%ff%26": {...run, steps: [asked, tasks, race, open]},
+      "/keyspaces/k/workflows/w/run?key=%ff%26&details=true": {...run, problem, steps: [asked, tasks, race, open]},
       "/keyspaces/k/workflows/w/retry?key=%ff%26": run,
       "/keyspaces/k/workflows/w/runs?limit=25&from=&status=stopped&prefix=": {runs: [run], next: "62"},
       "/keyspaces/k/workflows/w/runs?limit=1000&from=&status=stopped&prefix=": {runs: [run], next: "62"},
@@ -53,6 +55,14 @@ export async function checkWorkflows({page, check, expect, has, noFaults, attack
     for (const part of ["\\xff&", `Reason: ${attack}`, ...steps, "Cancel", "Retry"])
       expect(text.includes(part), `${part} is not in ${text}`);
     expect(!(await has("img")), "a text became an element");
+  });
+  await check("the bars are to scale, and the exception and a long, changed question are shown", async () => {
+    const bars = await page.$$eval("#run .bar", all => all.map(({style}) => `${style.left}+${style.width}`).join(" "));
+    expect(bars === "0%+0% 25%+50% 0%+0% 0%+100%", `the bars are ${bars}`);
+    expect(await has("#run p", `Problem: ${problem}`), "the exception is missing");
+    expect(await has("#run .question .warn", "has sent something else"), "the question is not marked");
+    await page.click("#run .question summary");
+    expect(await has("#run details[open] pre", '"last":1}'), "the question's end is missing");
   });
   await check("axe finds nothing serious in the runs' tables", () => noFaults("the runs' tables"));
   /** Presses a button and confirms its dialog. Returns the keys that were sent. */
@@ -209,6 +219,9 @@ export async function checkWorkflowDialogs(tools) {
     await seen("#notice", "The result is reported.");
     const end = await ask("GET", `${haggle}/result?key=b`);
     expect(end.includes("9007199254740993"), `the run has ended with ${end}`);
+    await click("#runs", "b");
+    await seen("#run p", "Result: 9007199254740993");
+    await seen("#run td", '{"price":9007199254740993}');
   });
   await step("a task's failure is shown, and a rejection ends the task", async () => {
     await Promise.all(["c", "d"].map(start));
