@@ -1262,6 +1262,7 @@ class Event:
     epoch: int = 0  # For a worker, a fencing token: it is greater for each later holder of the shard.
     attempt: int = 0  # Of a workflow's task, from 1. All attempts have the same `id`.
     task: str = ""  # The token under which a task's outcome is reported.
+    traceparent: str = ""  # The W3C header, if the event belongs to a trace. Pass it on to continue that.
 
     @property
     def name(self) -> str:
@@ -1329,7 +1330,12 @@ def _key_in(fields: Mapping[str, Any]) -> str | bytes | None:
 
 def _event_from(fields: Mapping[str, Any]) -> Event:
     return Event(fields["id"], fields["type"], _Store._text(fields, "body"), _key_in(fields),
-                 fields["position"], fields["time_ms"], 0, fields.get("attempt", 0), fields.get("task", ""))
+                 fields["position"], fields["time_ms"], 0, fields.get("attempt", 0), fields.get("task", ""),
+                 fields.get("traceparent", ""))
+
+
+def _trace_header(traceparent: str | None) -> dict[str, str]:
+    return {"traceparent": traceparent} if traceparent else {}
 
 
 def _event_types(types: str | Iterable[str]) -> list[str]:
@@ -1395,14 +1401,15 @@ class Pool:
         self.name, self.timeout = name, timeout
         self._cluster, self._used_at = cluster, -math.inf
 
-    def call(self, message: str, body: Any = None, cancel: threading.Event | None = None) -> Any:
+    def call(self, message: str, body: Any = None, cancel: threading.Event | None = None, *,
+             traceparent: str | None = None) -> Any:
         """Returns the response of an instance. A handler's rejection raises Refused.
 
         The call runs at most once, and raises UnknownOutcome in doubt. An idempotent one is repeated if its
         node is lost. If another thread sets `cancel`, a call that has not started raises Refused with the
-        error "cancelled", and a running handler can see the request.
+        error "cancelled", and a running handler can see the request. `traceparent` is as for `Actor.call`.
         """
-        return self._call(message, body, "", cancel)
+        return self._call(message, body, "", cancel, _trace_header(traceparent))
 
     def broadcast(self, message: str, body: Any = None,
                   cancel: threading.Event | None = None) -> dict[str, Any]:
@@ -1410,21 +1417,22 @@ class Pool:
 
         Returns each node's response by its name, or in its place the exception that `call` would raise.
         """
-        nodes = self._call(message, body, "&broadcast=true", cancel)["nodes"]
+        nodes = self._call(message, body, "&broadcast=true", cancel, {})["nodes"]
         return {one["node"]: _broadcast_failure(one["failure"]) if "failure" in one else one["response"]
                 for one in nodes}
 
-    def _call(self, message: str, body: Any, options: str, cancel: threading.Event | None) -> Any:
+    def _call(self, message: str, body: Any, options: str, cancel: threading.Event | None,
+              fields: Mapping[str, str]) -> Any:
         path = f"/pools/{_quote(self.name)}/{_quote(message)}"
         options += "&cancel_on_close=true" if cancel else ""
         payload = _message_json({} if body is None else body).encode()
         try:
-            return self._run_once(path, options, payload, cancel)
+            return self._run_once(path, options, payload, cancel, fields)
         except _NodeLost as doubt:
             if not self._is_idempotent(message):
                 raise UnknownOutcome(*doubt.args) from None
             try:
-                return self._run_once(path, options, payload, cancel)
+                return self._run_once(path, options, payload, cancel, fields)
             except (Refused, Unreachable) as failure:
                 raise UnknownOutcome(f"{doubt}; its repetition failed: {failure}") from None
 
@@ -1438,7 +1446,8 @@ class Pool:
                  [one for one in messages if _short_name(one["name"]) == message])
         return len(named) == 1 and named[0].get("idempotent") is True
 
-    def _run_once(self, path: str, options: str, payload: bytes, cancel: threading.Event | None) -> Any:
+    def _run_once(self, path: str, options: str, payload: bytes, cancel: threading.Event | None,
+                  fields: Mapping[str, str]) -> Any:
         """Tries one node after another, for as long as the call was certainly not executed."""
         cluster, began = self._cluster, time.monotonic()
         if began - self._used_at > _POOL_IDLE_SECONDS:
@@ -1455,7 +1464,7 @@ class Pool:
                 connection.sock.settimeout(left + 1)  # The node reports its own timeout first.
                 in_doubt, target = True, f"{path}?timeout_ms={round(left * 1000)}{options}"
                 with _hanging_up_at(cancel, cluster, connection.sock):
-                    response = cluster._send(connection, "POST", target, payload, _BUILT_IN)
+                    response = cluster._send(connection, "POST", target, payload, {**_BUILT_IN, **fields})
                     status, content = response.status, response.read()
             except (OSError, http.client.HTTPException) as failure:
                 rejection = _tls_rejection(failure)
@@ -1514,16 +1523,18 @@ class Actor:
         return f"{root}/actors/{_quote(self.name)}/{_quote(last)}" + (query and "?" + query)
 
     def call(self, message: str, body: Any = None, *, idempotency_key: str | None = None,
-             local: bool = False) -> Any:
+             local: bool = False, traceparent: str | None = None) -> Any:
         """Sends a command or a query, and returns the response. A handler's rejection raises Refused (412).
 
         idempotency_key: Makes it safe to repeat this call, even from another process.
         local: Answers a query from one node's state, which may be stale.
+        traceparent: The W3C header of a trace that the call continues, such as `Event.traceparent`.
         """
         self._look_up()
         path = self._path(message, {"consistency": "local" if local else None})
         writes = message not in (self._queries or ())
         fields = {"Idempotency-Key": idempotency_key or str(uuid.uuid4())} if writes else {}
+        fields.update(_trace_header(traceparent))
         text = _message_json({} if body is None else body)
         response = self._cluster._ask("POST", path, text, {**_BUILT_IN, **fields}, writes)
         return self._cluster._parse(response, writes)
@@ -1566,6 +1577,54 @@ class Actor:
         if len(cluster._waits) > _PENDING_WAITS_MAX:
             del cluster._waits[next(iter(cluster._waits))]
         raise wait.pending(outcome)
+
+    def entities(self, prefix: str | bytes = "") -> Iterator[str | bytes]:
+        """Yields the keys of the entities with this prefix in order, as bytes if they are not UTF-8."""
+        for page in self._pages("entities", {"prefix": prefix}):
+            for entity in page["entities"]:
+                yield _Store._text(entity, "key")
+
+    def entity(self, key: str | bytes) -> dict[str, Any]:
+        """Returns an entity's "key", "timers" and all "rows", as GET /actors/NAME/entity describes them.
+
+        Needs `admin`. Raises Refused (404) if the actor stores nothing for the key. A large entity is read
+        in pages, between which it may change.
+        """
+        first, *rest = self._pages("entity", self._entity_parameters(key))
+        entity = {name: value for name, value in first.items() if name not in ("key_base64", "next")}
+        rows = [row for page in (first, *rest) for row in page["rows"]]
+        return entity | {"key": _key_in(first), "rows": rows}
+
+    def correct(self, key: str | bytes, row: Mapping[str, Any]) -> str:
+        """Changes one row of an entity without running a handler, and returns its new version.
+
+        Needs `admin`. Raises Refused (412) if the row has another version.
+
+        row: Its "name", in a map its "entry", the "version" that `entity` has shown or "none" for a new row,
+            and the new "value" or "erase": True. A row of `entity` may be changed and passed: "erase"
+            overrides its value, and "value" and "entry" override their forms in base64.
+        """
+        self._look_up()
+        unused = {name + "_base64" for name in ("entry", "value") if name in row}
+        if row.get("erase"):
+            unused |= {"value", "value_base64"}
+        body = json.dumps({name: value for name, value in row.items() if name not in unused})
+        path = self._path("entity", self._entity_parameters(key))
+        return str(self._cluster._json("PUT", path, body)["version"])
+
+    @staticmethod
+    def _entity_parameters(key: str | bytes) -> dict[str, object]:
+        if not isinstance(key, (str, bytes)):
+            raise TypeError(f"the key must be str or bytes, not {key!r}")
+        return {"key": key}
+
+    def _pages(self, last: str, parameters: Mapping[str, object]) -> Iterator[dict[str, Any]]:
+        self._look_up()
+        start: str | None = ""
+        while start is not None:
+            page = self._cluster._json("GET", self._path(last, {**parameters, "limit": 1000, "from": start}))
+            yield page
+            start = page["next"]
 
     def events(self, key: str | bytes, start: int | None = None, *,
                timeout: float | None = None) -> Generator[Event, None, None]:
@@ -1675,12 +1734,16 @@ class Workflow:
     def _described(run: Mapping[str, Any]) -> dict[str, Any]:
         return {name: value for name, value in run.items() if name != "key_base64"} | {"key": _key_in(run)}
 
-    def start(self, body: Any) -> bool:
-        """Starts a run with this input unless its key has one, and returns whether it did."""
-        return bool(self._cluster._json("POST", self._path(""), _message_json(body))["started"])
+    def start(self, body: Any, *, traceparent: str | None = None) -> bool:
+        """Starts a run with this input unless its key has one, and returns whether it did.
+
+        traceparent: As for `Actor.call`.
+        """
+        answer = self._cluster._json("POST", self._path(""), _message_json(body), _trace_header(traceparent))
+        return bool(answer["started"])
 
     def signal(self, message: str, body: Any, *, idempotency_key: str | None = None, start: Any = None,
-               timeout: float | None = None) -> Any:
+               timeout: float | None = None, traceparent: str | None = None) -> Any:
         """Sends a signal, and returns the run's response if the signal has one, or else None.
 
         Raises Refused (412) if its key has no run, that has ended, or it rejects the signal.
@@ -1688,6 +1751,7 @@ class Workflow:
         idempotency_key: Makes it safe to repeat this call, which then gets the same response.
         start: An input that starts the run in the same request, unless the key has one.
         timeout: Seconds after which Pending is raised. Default: 30, or the cluster's timeout if longer.
+        traceparent: As for `Actor.call`.
         """
         cluster, usual_timeout = self._cluster, self._cluster.timeout
         timeout = max(_RESPONSE_SECONDS, usual_timeout) if timeout is None else timeout
@@ -1695,7 +1759,7 @@ class Workflow:
             raise ValueError(f"timeout is {timeout!r}; it must be a number of seconds")
         path = self._path("/signals/" + _quote(message), start=None if start is None else "true")
         text = _message_json(body if start is None else {"input": start, "signal": body})
-        sent = _SentSignal(cluster, message, path, text, idempotency_key or str(uuid.uuid4()))
+        sent = _SentSignal(cluster, message, path, text, idempotency_key or str(uuid.uuid4()), traceparent)
         deadline = time.monotonic() + timeout
         cluster.timeout = min(usual_timeout, max(timeout, _WAIT_SECONDS_MIN))
         try:
@@ -1835,9 +1899,11 @@ class _SentSignal:
     path: str
     text: str
     idempotency_key: str
+    traceparent: str | None = None
 
     def post(self, cluster: Cluster) -> Any:
-        return cluster._json("POST", self.path, self.text, {"Idempotency-Key": self.idempotency_key})
+        fields = {"Idempotency-Key": self.idempotency_key, **_trace_header(self.traceparent)}
+        return cluster._json("POST", self.path, self.text, fields)
 
     def await_response(self, answer: Mapping[str, Any], deadline: float) -> Any:
         """Repeats the request while it is pending. The run has the signal, so an outage ends as Pending."""

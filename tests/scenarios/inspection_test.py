@@ -2,12 +2,16 @@
 """Entities, the log of handlers and traces on real nodes. The program is actor_node/inspection.hpp."""
 import contextlib
 import json
+import sys
 import unittest
 import urllib.parse
 
-from cluster import BUILD, Cluster, wait_until
+from cluster import BUILD, ROOT, TIMEOUT_SECONDS, Cluster, wait_until
 from openapi_contract import DOCUMENT, read_checked, route_of
 from scripted_server import ScriptedServer
+
+sys.path.insert(0, str(ROOT / "samples/python"))
+import quorate  # noqa: E402
 
 PROGRAM = BUILD / "tests/scenarios/actor_node/actor_node"
 SHELVES = "/keyspaces/shelves/actors/shelves"
@@ -194,3 +198,70 @@ class LogsAndTraces(InspectionCase):
         self.cli("entity", "set", "stock", "lamp", "amount", "3", "--if-version=" + version)
         self.cli("workflow", "retry", "checkout", "o1")
         wait_until("the order", lambda: "unpaid" in self.cli("workflow", "show", "checkout", "o1"))
+
+
+class PythonClient(InspectionCase):
+    def connect(self):
+        self.open()
+        return self.enterContext(quorate.Cluster(self.node.address, patience=TIMEOUT_SECONDS,
+                                                 identity=str(self.cluster.path / "certs/admin")))
+
+    def scripted(self, *bodies):
+        actors = {"actors": [{"name": "a", "messages": []}]}
+        responses = [(200, json.dumps(body)) for body in (actors, *bodies)]
+        self.server = self.enterContext(ScriptedServer(*responses))
+        return self.enterContext(quorate.Cluster(self.server.address, identity=None))
+
+    def test_entities_are_listed_shown_and_corrected(self):
+        shelves = self.connect().actor("shelves")
+        for key in "a&1", "a é", "b":
+            self.shelve(key)
+        self.assertEqual(list(shelves.entities("a")), ["a é", "a&1"])
+        entity = shelves.entity("a&1")
+        self.assertEqual((entity["key"], entity["timers"][0]["timer"]), ("a&1", "dust"))
+        rows = {row["name"]: row for row in entity["rows"]}
+        version = shelves.correct("a&1", rows["fees"] | {"value": {"amount": 7}})
+        with self.assertRaises(quorate.Refused) as stale:
+            shelves.correct("a&1", rows["fees"] | {"erase": True})
+        self.assertEqual(stale.exception.status, 412)
+        for name in "books", "undeclared":
+            self.assertEqual(shelves.correct("a&1", rows[name] | {"erase": True}), "none")
+        [fees] = shelves.entity("a&1")["rows"]
+        self.assertEqual((fees["version"], fees["value"]["amount"]), (version, 7))
+
+        shelves.correct(b"\xff", {"name": "dusted", "version": "none", "value": 1})
+        self.assertEqual(list(shelves.entities())[-1], b"\xff")
+        self.assertEqual(shelves.entity(b"\xff")["key"], b"\xff")
+        with self.assertRaises(quorate.Refused) as missing:
+            shelves.entity("nobody")
+        self.assertEqual(missing.exception.status, 404)
+
+    def test_all_pages_are_read(self):
+        actor = self.scripted({"entities": [{"key": "k1"}], "next": "01"},
+                              {"entities": [{"key": "k2"}], "next": None},
+                              {"key": "k1", "rows": [1], "timers": [3], "next": "02"},
+                              {"key": "k1", "rows": [2], "timers": [], "next": None}).actor("a")
+        self.assertEqual(list(actor.entities("k")), ["k1", "k2"])
+        self.assertEqual(actor.entity("k1"), {"key": "k1", "rows": [1, 2], "timers": [3]})
+        starts = [urllib.parse.parse_qs(path).get("from") for path, _, _ in self.server.requests[1:]]
+        self.assertEqual(starts, [None, ["01"], None, ["02"]])
+
+    def test_a_call_has_the_header_only_if_it_is_given_a_traceparent(self):
+        client = self.scripted({"started": True, "actors": [], "status": "success"})
+        for options in TRACED, {"traceparent": ""}, {}:
+            client.actor("a").call("M", **options)
+            client.workflow("a").start({}, **options)
+            client.workflow("a").signal("M", {}, **options)
+            client.pool("a").call("M", **options)
+        sent = [headers["traceparent"] for path, headers, _ in self.server.requests if path != "/actors"]
+        self.assertEqual(sent, [TRACED["traceparent"]] * 4 + [None] * 8)
+
+    def test_a_trace_continues_from_a_start_through_its_event_to_a_pool(self):
+        client = self.connect()
+        delivery = client.workflow("delivery")
+        delivery.start({"shelf": "traced"}, **TRACED)
+        delivery.start({"shelf": "plain"})
+        traced, plain = (next(client.actor("delivery").events(key, 0, timeout=TIMEOUT_SECONDS))
+                         for key in ("traced", "plain"))
+        self.assertEqual(plain.traceparent, "")
+        self.assertIn(TRACE, client.pool("cleaner").call("Dust", traceparent=traced.traceparent))
