@@ -96,25 +96,13 @@ template <class Message>
 void send_to_runs(quorate::cluster_access& cluster, std::int64_t count,
                   const std::function<std::uint64_t(std::int64_t)>& choose) {
   const auto handle = cluster.workflow<watchdog>("watchdog");
-  std::int64_t sent = 0;
-  caf::error failure;
-  std::function<void(caf::event_based_actor*)> send_next = [&](caf::event_based_actor* self) {
-    if (sent == count || failure)
-      return;
-    const auto fail = [&failure](const caf::error& error) { failure = error; };
-    auto request = self->request(handle, caf::infinite, Message{std::to_string(choose(sent++))});
+  quorate::bench::in_closed_loop(cluster.system(), count, [&](const quorate::bench::load_slot& slot) {
+    auto request = slot.self->request(handle, caf::infinite, Message{std::to_string(choose(slot.number))});
     if constexpr (std::is_same_v<Message, Watch>)
-      request.then([&send_next, self](bool) { send_next(self); }, fail);
+      request.then([slot](bool) { slot.done(); }, slot.fail);
     else
-      request.then([&send_next, self] { send_next(self); }, fail);
-  };
-  const caf::scoped_actor waiter{cluster.system()};
-  waiter->wait_for(cluster.system().spawn([&](caf::event_based_actor* self) {
-    for (std::int64_t i = 0; i < quorate::bench::actor_requests_open; ++i)
-      send_next(self);
-  }));
-  if (failure)
-    throw std::runtime_error{quorate::error_message(failure)};
+      request.then([slot] { slot.done(); }, slot.fail);
+  });
 }
 
 void measure_steps(caf::actor_system& system, const std::string& protocol, bool smoke) {
@@ -165,9 +153,7 @@ void measure_latency(caf::actor_system& system, const std::string& protocol, boo
     time("signal", [&] { value_or_throw(cluster.call(desks, Inquiry{name}, {name})); });
     time("later", [&] { value_or_throw(cluster.call(desks, Inquiry{name, true}, {name + "+"})); });
   }
-  for (auto separator = '{'; auto& [kind, times] : took_ms)
-    std::cout << std::exchange(separator, ',') << '"' << kind << "\":" << median(times);
-  std::cout << "}\n";
+  quorate::bench::print_medians(took_ms);
 }
 
 void measure(caf::actor_system& system, const std::vector<std::string>& arguments) {

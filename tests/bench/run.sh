@@ -186,7 +186,7 @@ case "$what" in
   kv) programs=(kv_load) ;;
   length) programs=(length_load) ;;
   steady) programs=(steady_load) ;;
-  typed) programs=(typed_load effects_load orders_load checkout_load) ;;
+  typed) programs=(typed_load effects_load orders_load checkout_load inspection_load) ;;
   pools) programs=(pools_load quorate_command) ;;
   growth | admission | backup) programs=(quorate_command) ;;
   scale) programs=(quorate_command http_load) ;;

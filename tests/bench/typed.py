@@ -3,13 +3,13 @@
 """Measures replicated actors: handles, messages, timers, waits, workers and workflows."""
 import argparse
 import json
-import math
 import os
 import statistics
 import subprocess
 import sys
 from pathlib import Path
 
+from inspection import entities, traces
 from quiet_streams import streams
 from releases import releases
 from tables import ROOT, Report, progress
@@ -118,9 +118,10 @@ def latency(options: argparse.Namespace, report: Report) -> Rows:
     for protocol in ("mencius", "paxos", "raft"):
         of_protocol = argparse.Namespace(**vars(options) | {"protocol": protocol})
         p50_ms = run_load(of_protocol, "latency", program="checkout_load")
-        measures = [("workflow", "a lone workflow of three steps", 9.0)]
+        measures: list[tuple[str, str, float | None]] = [("workflow", "a lone workflow of three steps", 9.0)]
         if protocol == options.protocol:
-            measures += [("signal", "a signal with a response", 2.5), ("later", "the same after one step", math.inf)]
+            measures += [("signal", "a signal with a response", 2.5),
+                         ("later", "the same after one step", None)]
         for kind, title, goal in measures:
             rows.append([f"p50 of {title} / of a lone command, {protocol}", f"{p50_ms[kind]:.1f} ms",
                          f"{p50_ms['command']:.1f} ms",
@@ -129,7 +130,7 @@ def latency(options: argparse.Namespace, report: Report) -> Rows:
 
 
 PARTS = {part.__name__: part for part in (handle, streams, messages, timers, wait, workers, busy, lateness)}
-PARTS |= {part.__name__: part for part in (checkout, steps, latency, releases)}
+PARTS |= {part.__name__: part for part in (checkout, steps, latency, entities, traces, releases)}
 
 
 def main() -> int:

@@ -12,6 +12,7 @@
 
 #include <algorithm>
 #include <iostream>
+#include <map>
 #include <set>
 #include <thread>
 
@@ -26,12 +27,46 @@ Value value_or_throw(caf::expected<Value> result) {
   return std::move(*result);
 }
 
+/// One request of `in_closed_loop`, whose response handler calls `done` or `fail`.
+struct load_slot {
+  caf::event_based_actor* self;
+  std::int64_t number;
+  std::function<void()> done;
+  std::function<void(const caf::error&)> fail;
+};
+
+/// Calls `send` for `count` requests, of which `actor_requests_open` are in flight. It throws the first error.
+inline void in_closed_loop(caf::actor_system& system, std::int64_t count,
+                           const std::function<void(const load_slot&)>& send) {
+  std::int64_t sent = 0;
+  caf::error failure;
+  std::function<void(caf::event_based_actor*)> send_next = [&](caf::event_based_actor* self) {
+    if (sent < count && !failure)
+      send({self, sent++, [&send_next, self] { send_next(self); },
+            [&failure](const caf::error& error) { failure = error; }});
+  };
+  const caf::scoped_actor waiter{system};
+  waiter->wait_for(system.spawn([&](caf::event_based_actor* self) {
+    for (std::int64_t i = 0; i < actor_requests_open; ++i)
+      send_next(self);
+  }));
+  if (failure)
+    throw std::runtime_error{error_message(failure)};
+}
+
+/// Prints a JSON object.
+inline void print_medians(const std::map<std::string, std::vector<double>>& samples) {
+  for (auto separator = '{'; const auto& [kind, values] : samples)
+    std::cout << std::exchange(separator, ',') << '"' << kind << "\":" << median(values);
+  std::cout << "}\n";
+}
+
 /// Three durable nodes that are copies of this program, and a client. Each keyspace has two shards.
 class actor_cluster {
 public:
   actor_cluster(caf::actor_system& system, const std::string& protocol,
-                const std::vector<std::string>& keyspaces)
-      : nodes_({.more_spec = spec_of(keyspaces),
+                const std::vector<std::string>& keyspaces, const std::string& more_spec = {})
+      : nodes_({.more_spec = spec_of(keyspaces) + "\n" + more_spec,
                 .protocol = protocol,
                 .program = std::filesystem::read_symlink("/proc/self/exe")}),
         remote_(system, {.nodes = start(nodes_),
@@ -45,6 +80,7 @@ public:
   }
 
   [[nodiscard]] remote_cluster& remote() { return remote_; }
+  [[nodiscard]] std::uint16_t http_port() const { return nodes_.http_port(1); }
 
   /// Runs `work`, and returns the CPU time of all nodes for each of its `count` items, in microseconds.
   [[nodiscard]] double cpu_us_each(std::int64_t count, const std::function<void()>& work) const {

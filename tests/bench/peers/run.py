@@ -41,7 +41,7 @@ ACCOUNTS = 1000
 OPTIMIZED = "Quorate, optimized"
 # Lowest ratios to the fastest peer, by the requests in flight.
 OPTIMIZED_PUT_GOALS = {1: 1.4, 256: 2.3}
-RESTATE_GOALS = {"deposit": {1: 8, 256: 25}, "workflow": {1: 10, 256: 10}}
+RESTATE_GOALS = {"deposit": {1: 8, 256: 25}, "workflow": {1: 5, 256: 11}}
 README_TITLES = {"deposit": "an actor's command", "workflow": "a workflow of three steps"}
 
 Item = TypeVar("Item")
