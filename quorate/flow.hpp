@@ -372,7 +372,7 @@ private:
 
   template <class Value, class Message>
   static step_request question_step(step_kind kind, std::string_view actor, std::size_t count,
-                                    std::function<outgoing_message(std::size_t)> encode,
+                                    std::function<outgoing_message(std::size_t)>&& encode,
                                     const call_options& options) {
     return {.kind = kind,
             .target = actor,
