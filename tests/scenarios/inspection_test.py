@@ -116,6 +116,8 @@ class Entities(InspectionCase):
         self.assertRegex(audited, "/entity.*shelves/a|shelves/a.*/entity")
         self.assertNotIn("77001", audited)
 
+        refusal = self.call("POST", "/workflows/delivery", {}, status=400)
+        self.assertIn("it names no shelf", refusal["message"])
         self.node.ok("POST", "/workflows/delivery", {"shelf": "b"})
         run = self.call("GET", "/actors/delivery/entity?key=b")["rows"][0]
         refusal = self.call("PUT", "/actors/delivery/entity?key=b",

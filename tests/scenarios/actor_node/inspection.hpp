@@ -56,7 +56,9 @@ struct shelves {
 /// Returns the traceparent that the pool's instance has seen.
 struct delivery {
   static constexpr std::string_view keyspace{};
-  static std::string key(const Shelve& book) { return book.shelf; }
+  static std::string key(const Shelve& book) {
+    return book.shelf.empty() ? throw quorate::rejection{"it names no shelf"} : book.shelf;
+  }
 
   [[nodiscard]] std::string run(const Shelve& book, quorate::flow& flow) const {
     flow.ask<shelves>("shelves", book);
