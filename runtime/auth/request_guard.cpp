@@ -141,6 +141,11 @@ bool request_guard::authorize_reconfiguration(const cluster_wish& change) {
 bool request_guard::authorize(const client_request& request) {
   if (request.about_users)
     return request.kind != request_kind::write || authorize_change(request);
+  // The audit of an administrator's request has begun before its key was known.
+  if (right_ == required_right::admin && begun_ && !request.key.empty()) {
+    name_keys(request);
+    begun_->keys = entry().keys;
+  }
   const auto checked = enforced_ && !rules_->is_admin(who());
   if (right_ != required_right::data || !(checked || audited_))
     return true;
