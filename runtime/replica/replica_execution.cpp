@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // How a replica appends batches to its log, and has the executor follow it.
 #include "actors/rare.hpp"
+#include "runtime/messages/handler_lines.hpp"
 #include "runtime/messages/stored_texts.hpp"
 #include "runtime/replica/program_duties.hpp"
 #include "runtime/replica/replica.hpp"
@@ -19,7 +20,7 @@ constexpr duration failure_log_period = std::chrono::seconds{10};
 std::string why_thrown(const std::vector<outcome>& results) {
   for (auto i = results.rbegin(); i != results.rend(); ++i)
     if (i->code == errc::invalid_command)
-      return ": " + display_text(i->code, i->body.view());
+      return "; " + std::string{handler_text_mark} + display_text(i->code, i->body.view());
   return {};
 }
 
@@ -191,7 +192,7 @@ void replica::log_handler_failures(out& o) {
       failures_logged_at_ = o.node_now();
     }
     if (logged_failures_.size() < logged_failures_max && logged_failures_.insert(line).second)
-      o.note(severity::warning, line);
+      o.note(severity::warning, std::string{handler_text_mark} + line);
   }
 }
 

@@ -6,6 +6,7 @@
 #include "runtime/edges/http/pages/pages.hpp"
 #include "runtime/machines/actor_machine.hpp"
 #include "runtime/members/epoch_record.hpp"
+#include "runtime/messages/handler_lines.hpp"
 #include "runtime/observe/console_feed.hpp"
 #include "runtime/observe/health_checks.hpp"
 #include "runtime/observe/metrics_page.hpp"
@@ -102,7 +103,10 @@ node_monitor::node_monitor(const cluster_spec& spec, page_facts facts, const nod
                [this](node_id node) { return name_of(node, parts_.host->figures().members); },
                [&log](const std::string& line) { log.write(severity::warning, "gateway", line); }}) {
   log_.listen([console = console_](severity level, const std::string& line) {
-    console->logged(console_time(), level_names[static_cast<std::size_t>(level)], line);
+    // Observers see the console's lines, and those of `state.log` would displace all others.
+    if (!line.starts_with("handler "))
+      console->logged(console_time(), level_names[static_cast<std::size_t>(level)],
+                      without_handler_text(line));
   });
 }
 
