@@ -54,14 +54,18 @@ void for_each_entity(actor_client& actor, const std::string& prefix, const std::
 }
 
 /// An empty key is valid, but `parameters` would leave it out.
+std::string key_parameter(const std::string& key) {
+  return key.empty() ? "?key=" : parameters({{"key", key}});
+}
+
 std::string entity_target(const invocation& args) {
-  return "/entity" + (args.text("key").empty() ? "?key=" : parameters({{"key", args.text("key")}}));
+  return "/entity" + key_parameter(args.text("key"));
 }
 
 nlohmann::json parsed_argument(const invocation& args, const std::string& name) {
   auto value = nlohmann::json::parse(read_value(args.text(name)), nullptr, false);
   if (value.is_discarded())
-    throw std::invalid_argument{"the value of " + name + " is not valid JSON; a string needs double quotes"};
+    throw std::invalid_argument{"the argument " + name + " is not valid JSON; a string needs double quotes"};
   return value;
 }
 
@@ -180,7 +184,7 @@ int run_entity_send(const invocation& args) {
     message[field] = *value;
     try {
       actor.send({"POST",
-                  "/" + args.segment("message"),
+                  "/" + args.segment("message") + key_parameter(key),
                   message.dump(),
                   {{"Idempotency-Key",
                     std::to_string(hash_bytes(0, job)) + '-' + std::to_string(hash_bytes(0, key))}}});

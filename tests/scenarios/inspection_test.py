@@ -78,6 +78,9 @@ class Entities(InspectionCase):
         send = ["entity", "send", "shelves", "Dust", '{"shelf":""}', "--key-field=shelf", "--job=spring"]
         self.assertIn('"sent":11', self.cli(*send, "--from=k20", "--json"))
         self.assertIn('"sent":33', self.cli(*send, "--json"))
+        wrong = self.cluster.cli("entity", "send", "shelves", "Shelve", '{"shelf":"j","title":""}',
+                                 "--key-field=title", "--prefix=k")
+        self.assertIn(b'does not have the key "k00"', wrong.stderr)
         self.assertEqual({self.rows(key)["dusted"]["value"] for key in keys}, {1})
 
     def test_a_row_is_shown_by_its_declared_type_and_corrected_by_its_version(self):
@@ -113,7 +116,7 @@ class Entities(InspectionCase):
         self.assertRegex(shown, r"(?s)Ulysses.*dusted\t-\t\w+\t5\n.*dust\s")
         self.assertNotIn("Emma", shown)
         audited = (self.node.directory / "audit.log").read_text()
-        self.assertRegex(audited, "/entity.*shelves/a|shelves/a.*/entity")
+        self.assertRegex(audited, 'PUT [^"]*/entity.*"key":"shelves/a"')
         self.assertNotIn("77001", audited)
 
         refusal = self.call("POST", "/workflows/delivery", {}, status=400)
@@ -197,6 +200,10 @@ class LogsAndTraces(InspectionCase):
         spans = self.node.ok("GET", "/trace/" + urllib.parse.quote(run["trace"])).json()["spans"]
         self.assertEqual([span["name"] for span in spans if "error" in span], ["stock store::Add"])
         wait_until("the line", lambda: self.log_lines(f'stock "lamp" trace={TRACE}: the stored amount is -3'))
+        wait_until("the warning", lambda: self.log_lines("a negative amount"))
+        shown = json.dumps(self.node.ok("GET", "/console/state").json()["log"])
+        self.assertIn("from a handler", shown)
+        self.assertNotRegex(shown, "lamp|negative|stored amount")
         self.cli("entity", "set", "stock", "lamp", "amount", "3", "--if-version=" + version)
         self.cli("workflow", "retry", "checkout", "o1")
         wait_until("the order", lambda: "unpaid" in self.cli("workflow", "show", "checkout", "o1"))

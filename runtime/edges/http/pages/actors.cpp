@@ -79,6 +79,10 @@ page_result post_actor_message(const page_request& asked, const edge_backend& no
   }
   if (auto wrong = read_json_message(*actor, *handler, asked.body, call))
     return std::move(*wrong);
+  if (const auto* key = asked.query.find("key");
+      key != nullptr && call.request.key != actor->name + '/' + *key)
+    return error_answer(http_error::wrong_field,
+                        "The message does not have the key " + in_quotes(*key) + ".");
   return wait_if_asked(std::move(call), asked, node);
 }
 

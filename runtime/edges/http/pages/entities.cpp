@@ -116,9 +116,10 @@ std::optional<std::string> read_stored_field(const nlohmann::json& body, const s
   if (!body.contains(name))
     return std::nullopt;
   if (declared == nullptr)
-    throw std::invalid_argument{
-        "The actor's class declares no such value or map in `stored`, so the body needs " + in_quotes(raw) +
-        "."};
+    throw std::invalid_argument{"The actor's class declares no value or map of this name in `stored`. Check "
+                                "the name, and whether it takes an entry. "
+                                "Undeclared data needs " +
+                                in_quotes(raw) + "."};
   try {
     return encode(*declared, body[name]);
   } catch (const std::invalid_argument& e) {

@@ -61,7 +61,9 @@ page_result get_console_state(const page_request& asked, const edge_backend& nod
 page_result get_trace(const page_request& asked, const edge_backend& node) {
   auto found = node.trace ? node.trace(std::string{asked.name}) : std::nullopt;
   if (!found)
-    return error_answer(http_error::not_found, "Trace not found on this node; it may have been evicted.");
+    return error_answer(
+        http_error::not_found,
+        "Trace not found on this node; other nodes may have its spans, or it may have been evicted.");
   return http_answer{.body = std::move(*found)};
 }
 

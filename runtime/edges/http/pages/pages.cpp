@@ -69,8 +69,8 @@ constexpr std::array<std::string_view, 5> skip_parameters{"actor", "consumer", "
                                                           "wait"};
 constexpr std::array<std::string_view, 8> letter_parameters{"id",   "all",    "actor",      "key",
                                                             "from", "before", "timeout_ms", "wait"};
-constexpr std::array<std::string_view, 5> message_parameters{"consistency", "timeout_ms", "wait", "ordered",
-                                                             "wait_for"};
+constexpr std::array<std::string_view, 6> message_parameters{"key",  "consistency", "timeout_ms",
+                                                             "wait", "ordered",     "wait_for"};
 constexpr std::array<std::string_view, 9> worker_parameters{
     "consumer", "worker", "types", "epoch", "done", "start", "take_over", "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 3> cursor_parameters{"consumer", "timeout_ms", "wait"};
