@@ -73,6 +73,7 @@ class ResponseTest(unittest.TestCase):
             self.use_log(call)
             self.use_events(call)
             self.use_backlog(call)
+            self.use_entities(call)
         self.use_leases()
         self.use_keyspaces()
         self.use_settings()
@@ -148,6 +149,12 @@ class ResponseTest(unittest.TestCase):
         call("POST", "/actors/resume")
         call("POST", "/actors/reset_time")
         call("DELETE", "/pools/billing/fences")
+
+    def use_entities(self, call):
+        entity = "/actors/reminders/entity?key=ann"
+        call("PUT", entity, {"name": "note", "version": "none", "value_base64": "AA=="})
+        call("GET", entity)
+        call("GET", "/actors/reminders/entities")
 
     def use_leases(self):
         lease = self.call("POST", "/leases", {"ttl_ms": 600_000})["id"]
