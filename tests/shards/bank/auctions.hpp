@@ -42,8 +42,8 @@ public:
   void run() {
     steps_.set_retention(retention);
     steps_.publish(Note{fact::began, lot_.id});
-    const task_options options{task_attempts, std::chrono::milliseconds{10}, std::chrono::milliseconds{800},
-                               heartbeat_timeout};
+    const std::chrono::milliseconds timeout{lot_.id / ids_per_operation % 5 == 0 ? 40 : 800};
+    const task_options options{task_attempts, std::chrono::milliseconds{10}, timeout, heartbeat_timeout};
     const Question subject{lot_.account, lot_.id, std::string{auction_name}, lot_.key};
     open_ = {{lot_step::task, steps_.start_perform<std::int64_t>(Screen{lot_.id}, options)},
              {lot_step::quote, steps_.start_ask<ledger<true>>(actor_name(true), Quote{subject})},
