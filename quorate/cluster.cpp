@@ -71,8 +71,10 @@ std::uint64_t program_id_of(const std::vector<replicated_actor>& actors, std::ui
 /// Its handlers log to stderr.
 machine_factory logging_machine(std::vector<replicated_actor> actors) {
   auto meters = std::make_shared<actor_meters>(actors);
-  meters->outlet->connect(
-      {[](const std::string& line) { std::fprintf(stderr, "quorate: %s\n", line.c_str()); }});
+  meters->outlet->connect([](const handler_notes& notes) {
+    for (const auto& line : notes.lines)
+      std::fprintf(stderr, "quorate: %s\n", line.c_str());
+  });
   return actor_machine(std::move(actors), {}, std::move(meters));
 }
 

@@ -178,7 +178,8 @@ void actor_survey::count_runs(std::vector<held_group> held) const {
     census_budget_expires_ = now + std::chrono::milliseconds{950};
   }
   // The groups take turns, so that one with many runs does not keep the others from being counted.
-  std::ranges::rotate(held, std::ranges::upper_bound(held, last_counted_, std::less{}, &held_group::id));
+  std::rotate(held.begin(), std::ranges::upper_bound(held, last_counted_, std::less{}, &held_group::id),
+              held.end());
   auto is_unfinished = false;
   for (const auto& one : held) {
     const auto group = groups_.find(one.id);

@@ -8,6 +8,8 @@
 #include "runtime/observe/request_tracer.hpp"
 #include "runtime/transport/accounts.hpp"
 
+#include <mutex>
+
 namespace quorate {
 
 namespace {
@@ -28,20 +30,44 @@ span exported_span(const handler_span& call, time_point now, std::chrono::nanose
 
 }  // namespace
 
-handler_reports::handler_reports(const state_machine& machine, request_tracer& tracer, node_logger& log) {
-  const auto* meters = meters_of(machine);
-  outlet_ = meters != nullptr ? meters->outlet : std::make_shared<handler_outlet>();
-  const auto trace = [&tracer](const std::vector<handler_span>& calls) {
+/// The outlet shares it, and may outlive the node.
+struct handler_reports::destination {
+  std::mutex mutex;                  ///< guards the fields below
+  request_tracer* tracer = nullptr;  ///< these two are null once the connection has ended
+  node_logger* log = nullptr;
+  log_line_budget budget;
+
+  void write(const handler_notes& notes) {
     const auto now = account_now();
     const auto wall_now = std::chrono::system_clock::now().time_since_epoch();
     std::vector<span> spans;
-    spans.reserve(calls.size());
-    for (const auto& call : calls)
+    spans.reserve(notes.spans.size());
+    for (const auto& call : notes.spans)
       spans.push_back(exported_span(call, now, wall_now));
-    tracer.keep(std::move(spans));
-  };
-  outlet_->connect(
-      {[&log](const std::string& line) { log.write(severity::info, "handler", line); }, trace, &account_now});
+    const std::lock_guard lock{mutex};
+    if (tracer == nullptr)
+      return;
+    if (!spans.empty())
+      tracer->keep(std::move(spans));
+    for (const auto& line : notes.lines)
+      if (const auto admitted = budget.admit(line, now))
+        log->write(severity::info, "handler", *admitted);
+  }
+};
+
+handler_reports::handler_reports(const state_machine& machine, request_tracer& tracer, node_logger& log)
+    : destination_(std::make_shared<destination>()) {
+  destination_->tracer = &tracer;
+  destination_->log = &log;
+  const auto* meters = meters_of(machine);
+  outlet_ = meters != nullptr ? meters->outlet : std::make_shared<handler_outlet>();
+  outlet_->connect([to = destination_](const handler_notes& notes) { to->write(notes); });
+}
+
+handler_reports::~handler_reports() {
+  const std::lock_guard lock{destination_->mutex};
+  destination_->tracer = nullptr;
+  destination_->log = nullptr;
 }
 
 }  // namespace quorate

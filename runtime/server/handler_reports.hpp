@@ -17,13 +17,16 @@ class state_machine;
 class handler_reports {
 public:
   handler_reports(const state_machine& machine, request_tracer& tracer, node_logger& log);
-  ~handler_reports() { outlet_->connect({}); }
+  ~handler_reports();
   handler_reports(const handler_reports&) = delete;
   handler_reports& operator=(const handler_reports&) = delete;
 
   [[nodiscard]] const std::shared_ptr<handler_outlet>& outlet() const { return outlet_; }
 
 private:
+  struct destination;
+
+  std::shared_ptr<destination> destination_;
   std::shared_ptr<handler_outlet> outlet_;
 };
 

@@ -16,9 +16,10 @@ std::string some_traceparent(std::string_view trace = some_trace, std::string_vi
 /// Collects what a shard's handlers tell.
 struct listener {
   explicit listener(lone_shard& of) : shard(of) {
-    shard.host().meters().outlet->connect(
-        {[this](const std::string& line) { lines.push_back(line); },
-         [this](const auto& more) { spans.insert(spans.end(), more.begin(), more.end()); }});
+    shard.host().meters().outlet->connect([this](const quorate::handler_notes& notes) {
+      lines.insert(lines.end(), notes.lines.begin(), notes.lines.end());
+      spans.insert(spans.end(), notes.spans.begin(), notes.spans.end());
+    });
   }
 
   /// Executes it as the batch's proposer does.
@@ -77,12 +78,14 @@ TEST_CASE("a run logs each line once, as text, and only for the batch's proposer
 }
 
 TEST_CASE("a node's handlers may log a burst, and then 100 lines a second") {
-  static quorate::time_point now;
-  now = 1h;
+  quorate::time_point now = 1h;
   std::vector<std::string> lines;
-  quorate::handler_outlet outlet;
-  outlet.connect({[&](const std::string& line) { lines.push_back(line); }, {}, [] { return now; }});
-  const auto flood = [&] { outlet.write({.lines = std::vector<std::string>(5'000, "line")}); };
+  quorate::log_line_budget budget;
+  const auto flood = [&] {
+    for (int i = 0; i < 5'000; ++i)
+      if (const auto line = budget.admit("line", now))
+        lines.push_back(*line);
+  };
   flood();
   CHECK(lines.size() == 1'000);
   now += 1s;

@@ -28,35 +28,25 @@ std::string describe_entity(std::string_view actor, std::optional<std::string_vi
   return link.empty() ? text : text + " trace=" + trace_link::trace_id(link);
 }
 
-void handler_outlet::connect(sinks given) {
-  const std::lock_guard lock{mutex_};
-  sinks_ = std::move(given);
+void handler_outlet::connect(sink given) {
+  sink_.store(std::make_shared<const sink>(std::move(given)));
 }
 
-bool handler_outlet::may_log() {
-  if (sinks_.clock == nullptr)
-    return true;
-  const auto now = sinks_.clock();
+void handler_outlet::write(const handler_notes& notes) const {
+  if (const auto current = sink_.load())
+    (*current)(notes);
+}
+
+std::optional<std::string> log_line_budget::admit(const std::string& line, time_point now) {
   const auto paid_at =
       std::max(paid_at_, now) + duration{std::chrono::seconds{1}} / limits::log_lines_per_second;
-  if (paid_at - now > std::chrono::seconds{10})
-    return false;
-  paid_at_ = paid_at;
-  return true;
-}
-
-void handler_outlet::write(const handler_notes& notes) {
-  const std::lock_guard lock{mutex_};
-  if (sinks_.trace && !notes.spans.empty())
-    sinks_.trace(notes.spans);
-  for (const auto& line : notes.lines) {
-    if (!sinks_.log || !may_log())
-      ++omitted_;
-    else if (const auto omitted = std::exchange(omitted_, 0); omitted > 0)
-      sinks_.log(line + " (after " + std::to_string(omitted) + " omitted lines of handlers)");
-    else
-      sinks_.log(line);
+  if (paid_at - now > std::chrono::seconds{10}) {
+    ++omitted_;
+    return std::nullopt;
   }
+  paid_at_ = paid_at;
+  const auto omitted = std::exchange(omitted_, 0);
+  return omitted == 0 ? line : line + " (after " + std::to_string(omitted) + " omitted lines of handlers)";
 }
 
 batch_notes::batch_notes(bool is_reported)

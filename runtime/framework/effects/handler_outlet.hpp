@@ -5,8 +5,9 @@
 
 #include "actors/ids.hpp"
 
+#include <atomic>
 #include <functional>
-#include <mutex>
+#include <memory>
 #include <optional>
 #include <string>
 #include <unordered_map>
@@ -43,24 +44,27 @@ struct handler_notes {
 [[nodiscard]] std::string describe_entity(std::string_view actor, std::optional<std::string_view> key,
                                           std::string_view link);
 
-/// Thread-safe. It drops everything while it has no sinks.
+/// Any thread may use it. It drops everything while it has no sink.
 class handler_outlet {
 public:
-  struct sinks {
-    std::function<void(const std::string& line)> log = {};
-    std::function<void(const std::vector<handler_span>&)> trace = {};
-    time_point (*clock)() = nullptr;  ///< without it, lines are not rate-limited
-  };
+  /// It is called from several threads at once.
+  using sink = std::function<void(const handler_notes&)>;
 
-  /// The earlier ones are not called after this has returned.
-  void connect(sinks given);
-  void write(const handler_notes& notes);
+  /// A call of the earlier sink may still be running afterwards.
+  void connect(sink given);
+  void write(const handler_notes& notes) const;
 
 private:
-  [[nodiscard]] bool may_log();
+  std::atomic<std::shared_ptr<const sink>> sink_;
+};
 
-  std::mutex mutex_;
-  sinks sinks_;
+/// Limits the rate of a node's lines.
+class log_line_budget {
+public:
+  /// Returns the line to write, which counts those that were left out before it, or nothing to leave it out.
+  [[nodiscard]] std::optional<std::string> admit(const std::string& line, time_point now);
+
+private:
   time_point paid_at_{};  ///< each line moves it further into the future
   std::uint64_t omitted_ = 0;
 };

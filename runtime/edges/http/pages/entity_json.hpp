@@ -3,7 +3,7 @@
 // Internal header: it may change in any release.
 #pragma once
 
-#include "runtime/effects/effects.pb.h"
+#include "runtime/framework/effects/effect_rows.hpp"
 #include "runtime/framework/replicated/actor_definition.hpp"
 
 #include <nlohmann/json_fwd.hpp>
