@@ -277,7 +277,8 @@ private:
     const auto differs = wanted.kind != step_kind::respond && !sends_same_messages(wanted, step);
     for (std::size_t item = 0; item < wanted.count && !wanted.rejects; ++item) {
       auto body = encode(wanted, item).body;
-      if ((shown_bytes_ += body.size()) > limits::run_bytes_max)
+      shown_bytes_ += body.size();
+      if (shown_bytes_ > limits::run_bytes_max)
         return;
       auto& shown = result_.messages.emplace_back();
       shown.set_step(static_cast<std::uint32_t>(next_));
