@@ -72,7 +72,8 @@ packages=(
 tools=${QUORATE_TEST_TOOLS:-}
 [[ $tools =~ ^(\ |quick|system|ci|full|lint)*$ ]] || tools="full lint"
 if [[ $tools =~ system|ci|full ]]; then
-  packages+=(openssl jq zsh python3-pip python3-setuptools python3-wheel python3-yaml python3-jsonschema)
+  packages+=(openssl jq zsh python3-pip python3-setuptools python3-wheel python3-yaml python3-jsonschema
+    python3-protobuf)
   command -v "${QUORATE_ETCDCTL:-etcdctl}" >/dev/null || packages+=(etcd-client)
 fi
 if [[ $tools =~ ci|full|lint ]]; then

@@ -304,7 +304,8 @@ class OutsideKeyspacesTest(unittest.TestCase):
         subprocess.run(["protoc", f"--python_out={cluster.path}", "bank.proto"],
                        cwd=ROOT / "tests/scenarios/actor_node", check=True)
         try:
-            with mock.patch("sys.path", [str(cluster.path), *sys.path]):
+            # A Python from pyenv or a virtual environment does not see Debian's packages.
+            with mock.patch("sys.path", [str(cluster.path), *sys.path, "/usr/lib/python3/dist-packages"]):
                 messages = importlib.import_module("bank_pb2")
         except ModuleNotFoundError:
             self.skipTest("it needs the package python3-protobuf")
