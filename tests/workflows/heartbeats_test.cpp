@@ -133,7 +133,7 @@ TEST_CASE("another process completes a deferred task, once") {
   std::ranges::sort(worker.attempts, {}, &quorate::event_info::key);
   const auto token = worker.attempts[0].token;
   const auto refusal = [&](auto message) {
-    return quorate::error_message(o.cluster.call(o.runs, message).error());
+    return quorate::error_message(o.cluster.call(o.runs, std::move(message)).error());
   };
   CHECK(contains(refusal(quorate::complete_task{token, std::string{"text"}}), "needs a result of the type"));
   CHECK(contains(refusal(quorate::complete_task{"nonsense", 1}), "token"));

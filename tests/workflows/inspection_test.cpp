@@ -106,6 +106,7 @@ TEST_CASE("a run's turns stay in its first trace until it restarts, and reportin
   heard.report([&] { shard.tick(); });
   heard.send(Say{"a", "untraced"});
   std::vector<std::string> traces;
+  traces.reserve(heard.spans.size());
   for (const auto& span : heard.spans)
     traces.push_back(quorate::trace_link::trace_id(span.own).substr(0, 2));
   CHECK(traces == std::vector<std::string>{"4b", "4b", "aa", "4b"});

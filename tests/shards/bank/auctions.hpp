@@ -59,6 +59,7 @@ private:
     if (lot_.pause_ms > 0)
       steps_.sleep(std::chrono::milliseconds{lot_.pause_ms});
     std::vector<awaitable> candidates;
+    candidates.reserve(open_.size() + 2);
     for (const auto& [which, step] : open_)
       candidates.push_back(step);
     candidates.push_back(flow::signal<awaited_bid>());
