@@ -195,6 +195,8 @@ constexpr std::array names{
     metric_name{"role_lag_seconds", histogram, "",
                 "Timer delay of the node's roles, including mailbox and CPU wait."},
     metric_name{"log_lines_total", counter, "level", "Log lines written, by level."},
+    metric_name{"trace_dropped_spans_total", counter, "",
+                "Spans not exported because the collector failed or was too slow."},
 
     metric_name{"actor_commands_total", counter, "actor",
                 "Commands, timers and messages that the node has executed for a replicated actor."},

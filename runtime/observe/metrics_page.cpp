@@ -478,6 +478,7 @@ void put_process(page_writer& out, const metric_facts& f) {
   out.put("auth_denied_total", static_cast<double>(f.http.forbidden));
   for (const auto& [level, count] : f.log_lines)
     out.put("log_lines_total", static_cast<double>(count), {level});
+  out.put("trace_dropped_spans_total", static_cast<double>(f.dropped_spans));
 }
 
 void put_resource_usage(page_writer& out, const metric_facts& f) {

@@ -45,6 +45,7 @@ struct metric_facts {
   time_counts state_writes = {};  ///< of group 0, one for each batch
   pool_figures pools = {};
   program_figures programs = {};
+  std::uint64_t dropped_spans = 0;
 };
 
 /// In Prometheus' text format 0.0.4.

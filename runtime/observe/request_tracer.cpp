@@ -62,6 +62,19 @@ void request_tracer::log_omitted() {
     setup_.warn("slow: " + std::to_string(std::exchange(omitted_, 0)) + " more requests in that second");
 }
 
+void request_tracer::log_export_state() {
+  const auto fault = collector_ ? collector_->fault() : std::string{};
+  const auto is_failing = !fault.empty();
+  if (is_failing == is_export_logged_as_failing_ || (is_failing && setup_.now() < export_logged_until_))
+    return;
+  is_export_logged_as_failing_ = is_failing;
+  if (is_failing)
+    export_logged_until_ = setup_.now() + export_log_interval;
+  setup_.warn(is_failing ? "cannot export spans to " + setup_.collector + ": " + fault +
+                               "; check the collector and cluster.observe.traces"
+                         : "spans are exported to " + setup_.collector + " again");
+}
+
 bool request_tracer::may_log_slow_request() {
   log_omitted();
   const auto now = setup_.now();

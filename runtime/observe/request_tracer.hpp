@@ -20,6 +20,7 @@ public:
   /// How long, and for how many traced batches, a vote is awaited.
   static constexpr duration vote_wait_max = std::chrono::seconds{30};
   static constexpr std::size_t awaited_votes_max = 1'024;
+  static constexpr duration export_log_interval = std::chrono::minutes{1};
 
   struct setup {
     std::string cluster;
@@ -39,6 +40,11 @@ public:
   [[nodiscard]] bool report(const request_report& request);
   /// Logs how many slow requests were left out, at most once a second. Call it regularly, and not during `report`.
   void log_omitted();
+  /// Logs that the export has begun to fail, at most once in `export_log_interval`, and that it works again.
+  /// Call it like `log_omitted`.
+  void log_export_state();
+  /// Spans that the collector has not got. Thread-safe.
+  [[nodiscard]] std::uint64_t dropped_spans() const { return collector_ ? collector_->dropped() : 0; }
   /// Adds this node's votes for batches that other nodes have traced. A vote that is not durable yet is added by
   /// a later call, so call it regularly, also with no batches, and from one thread at a time.
   void add_votes(const std::vector<traced_batch>& batches);
@@ -57,6 +63,8 @@ private:
   stage_board stages_;
   kept_traces traces_;
   std::unique_ptr<span_export> collector_;
+  bool is_export_logged_as_failing_ = false;
+  time_point export_logged_until_{};
   time_point lines_paid_at_{};  ///< each line moves it a second further into the future
   time_point omitted_since_{};
   std::uint64_t omitted_ = 0;

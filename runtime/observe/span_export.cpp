@@ -30,6 +30,7 @@ struct export_result {
   bool accepted = false;
   bool retryable = false;
   std::chrono::seconds retry_after{};  ///< the collector's wish; zero if it has none
+  std::string fault = {};
 };
 
 /// Source: OpenTelemetry Protocol specification, "OTLP/HTTP Response".
@@ -44,9 +45,11 @@ export_result export_batch(http_client::connection& collector, const http_client
   if (const auto* failed = std::get_if<http_client::error>(&result)) {
     out.retryable = failed->cause == http_client::error::kind::network ||
                     failed->cause == http_client::error::kind::timeout;
+    out.fault = failed->message;
     return out;
   }
   const auto& response = std::get<http_client::response>(result);
+  out.fault = "it responds with the status " + std::to_string(response.status);
   out.retryable = response.status == 429 || (response.status >= 502 && response.status <= 504);
   const auto delay = response.field("retry-after");
   std::uint32_t seconds = 0;
@@ -68,6 +71,7 @@ struct span_export::shared {
   std::mutex mutex;
   std::condition_variable changed;
   std::deque<span> waiting;
+  std::string fault;
   bool stopped = false;
 
   void run();
@@ -88,6 +92,11 @@ span_export::~span_export() {
 
 std::uint64_t span_export::dropped() const {
   return shared_->dropped;
+}
+
+std::string span_export::fault() const {
+  const std::lock_guard lock{shared_->mutex};
+  return shared_->fault;
 }
 
 void span_export::add(std::vector<span> spans) {
@@ -122,6 +131,7 @@ void span_export::shared::run() {
       lock.unlock();
       const auto result = export_batch(collector, request);
       lock.lock();
+      fault = result.accepted ? "" : result.fault;
       if (result.accepted) {
         patience = again_after;
         break;

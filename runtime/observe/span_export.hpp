@@ -29,6 +29,8 @@ public:
 
   void add(std::vector<span> spans);
   [[nodiscard]] std::uint64_t dropped() const;
+  /// Why the last attempt to send has failed; empty if it has not.
+  [[nodiscard]] std::string fault() const;
 
 private:
   struct shared;

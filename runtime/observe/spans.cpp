@@ -10,6 +10,7 @@
 #include <atomic>
 #include <iterator>
 #include <random>
+#include <utility>
 
 namespace quorate {
 
@@ -48,6 +49,46 @@ std::vector<std::pair<std::string, std::string>> request_attributes(const reques
 
 std::int64_t wall(time_point at, std::chrono::nanoseconds ahead) {
   return (at + ahead).count();
+}
+
+/// The export is written as text, since a tree of JSON values costs more than the rest of a traced command.
+void append_string(std::string& out, std::string_view text) {
+  if (std::ranges::all_of(text, [](char c) { return c >= ' ' && c <= '~' && c != '"' && c != '\\'; }))
+    out.append(1, '"').append(text) += '"';
+  else
+    out += nlohmann::json(text).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+}
+
+void append_attributes(std::string& out, const std::vector<std::pair<std::string, std::string>>& attributes) {
+  out += '[';
+  for (const auto* separator = ""; const auto& [key, value] : attributes) {
+    append_string(out.append(std::exchange(separator, ",")).append(R"({"key":)"), key);
+    // Protobuf's JSON mapping writes 64-bit integers as decimal strings.
+    append_string(out += key == status_code_key ? R"(,"value":{"intValue":)" : R"(,"value":{"stringValue":)",
+                  value);
+    out += "}}";
+  }
+  out += ']';
+}
+
+void append_span(std::string& out, const span& s) {
+  constexpr auto kind_internal = R"(,"kind":1)";
+  constexpr auto kind_server = R"(,"kind":2)";
+  constexpr auto status_error = R"(,"status":{"code":2})";
+  append_string(out += R"({"traceId":)", s.trace);
+  append_string(out += R"(,"spanId":)", s.id);
+  append_string(out += R"(,"name":)", s.name);
+  out += s.attributes.empty() || s.attributes.front().first != status_code_key ? kind_internal : kind_server;
+  append_string(out += R"(,"startTimeUnixNano":)", std::to_string(s.begin_ns));
+  append_string(out += R"(,"endTimeUnixNano":)", std::to_string(s.end_ns));
+  if (!s.parent.empty())
+    append_string(out += R"(,"parentSpanId":)", s.parent);
+  if (!s.attributes.empty())
+    append_attributes(out += R"(,"attributes":)", s.attributes);
+  if (std::ranges::any_of(s.attributes,
+                          [](const auto& attribute) { return attribute.first == "error.type"; }))
+    out += status_error;
+  out += '}';
 }
 
 }  // namespace
@@ -123,40 +164,13 @@ std::string trace_text(const std::string& trace, const std::vector<span>& spans)
 }
 
 std::string otlp_text(const std::vector<span>& spans, const std::string& cluster, const std::string& node) {
-  using json = nlohmann::ordered_json;
-  const auto attribute = [](const std::string& key, const std::string& value) {
-    // Protobuf's JSON mapping writes 64-bit integers as decimal strings.
-    return json{{"key", key}, {"value", {{key == status_code_key ? "intValue" : "stringValue", value}}}};
-  };
-  auto list = json::array();
-  for (const auto& s : spans) {
-    constexpr int internal = 1;
-    constexpr int server = 2;
-    constexpr int status_error = 2;
-    json one{
-        {"traceId", s.trace},
-        {"spanId", s.id},
-        {"name", s.name},
-        {"kind", s.attributes.empty() || s.attributes.front().first != status_code_key ? internal : server},
-        {"startTimeUnixNano", std::to_string(s.begin_ns)},
-        {"endTimeUnixNano", std::to_string(s.end_ns)}};
-    if (!s.parent.empty())
-      one["parentSpanId"] = s.parent;
-    for (const auto& [key, value] : s.attributes) {
-      one["attributes"].push_back(attribute(key, value));
-      if (key == "error.type")
-        one["status"]["code"] = status_error;
-    }
-    list.push_back(std::move(one));
-  }
-  const json out{
-      {"resourceSpans",
-       json::array({{{"resource",
-                      {{"attributes", json::array({attribute("service.name", "quorate"),
-                                                   attribute("service.namespace", cluster),
-                                                   attribute("service.instance.id", node)})}}},
-                     {"scopeSpans", json::array({{{"scope", {{"name", "quorate"}}}, {"spans", list}}})}}})}};
-  return out.dump(-1, ' ', false, json::error_handler_t::replace);
+  std::string out = R"({"resourceSpans":[{"resource":{"attributes":)";
+  append_attributes(
+      out, {{"service.name", "quorate"}, {"service.namespace", cluster}, {"service.instance.id", node}});
+  out += R"(},"scopeSpans":[{"scope":{"name":"quorate"},"spans":[)";
+  for (const auto* separator = ""; const auto& s : spans)
+    append_span(out += std::exchange(separator, ","), s);
+  return out += "]}]}]}";
 }
 
 void kept_traces::add(const std::vector<span>& spans) {

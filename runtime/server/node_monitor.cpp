@@ -323,6 +323,7 @@ metric_facts node_monitor::metric_facts_with(http_traffic http) const {
     port.add_to_metrics(f);
   f.client_commands = client_commands_->get();
   f.measures = measures_.get();
+  f.dropped_spans = tracer_.dropped_spans();
   f.journal_syncs = storage_.journal->syncs();
   f.journal_written = storage_.journal->written_bytes();
   f.state_flushes = storage_.state->flush_times();
@@ -464,6 +465,7 @@ void node_monitor::sample(const http_traffic& traffic) {
     static_cast<void>(cluster_id());
   const std::lock_guard lock{mutex_};
   tracer_.log_omitted();
+  tracer_.log_export_state();
 }
 
 void node_monitor::report(const request_report& request) {

@@ -22,3 +22,15 @@ class SpanExportTest(unittest.TestCase):
             for digit, (path, headers, body) in zip("aabc", collector.requests):
                 self.assertEqual((path, headers["Host"]), ("/v1/traces", collector.address))
                 self.assertIn(digit.encode() * 32, body)
+
+    def test_a_failing_collector_is_logged_once_and_its_spans_are_counted(self):
+        with ScriptedServer((404, ""), (404, ""), (200, "{}")) as collector:
+            settings = f'observe {{ traces = "http://{collector.address}/v1/traces" }}'
+            with Cluster(1, settings=settings, tls=False) as cluster:
+                node, = cluster.start()
+                for request_count in 1, 2, 3:
+                    node.ok("PUT", "/kv/k", "v", {"traceparent": f"00-{'a' * 32}-{'1' * 16}-01"})
+                    wait_until("the export", lambda: len(collector.requests) >= request_count)
+                wait_until("the recovery", lambda: "/v1/traces again" in node.log())
+                self.assertEqual(node.log().count("it responds with the status 404"), 1)
+                self.assertRegex(node.ok("GET", "/metrics").body, b"\nquorate_trace_dropped_spans_total [1-9]")

@@ -181,6 +181,8 @@ TEST_CASE(
   CHECK(first["startTimeUnixNano"] == "1005000000");
   CHECK(first["endTimeUnixNano"] == "1009000000");
   CHECK(scope["spans"][1]["parentSpanId"] == first["spanId"]);
+  CHECK(first["attributes"].back()["value"]["stringValue"] == r.who);
+  CHECK(nlohmann::json::accept(otlp_text(spans, "\xff\n\\", "é")));
 
   // Nobody answers this one: what comes meanwhile waits, up to a limit.
   out.add(spans);
