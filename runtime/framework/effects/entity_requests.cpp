@@ -2,8 +2,9 @@
 #include "runtime/framework/effects/entity_requests.hpp"
 
 #include "actors/hash.hpp"
+#include "runtime/framework/effects/merged_pages.hpp"
 
-#include <algorithm>
+#include <functional>
 
 namespace quorate {
 
@@ -31,22 +32,7 @@ std::optional<std::vector<access_need>> entity_list_needs(std::string_view query
 
 std::optional<effect_wire::EntityKeys> merge_entity_keys(std::span<const std::string_view> pages,
                                                          std::uint32_t limit) {
-  effect_wire::EntityKeys all;
-  auto& keys = *all.mutable_keys();
-  for (effect_wire::EntityKeys page; const auto bytes : pages) {
-    if (!page.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())))
-      return std::nullopt;
-    keys.MergeFrom(page.keys());
-    if (page.has_next() && (!all.has_next() || page.next() < all.next()))
-      all.set_next(page.next());
-  }
-  std::sort(keys.begin(), keys.end());
-  // One shard has not looked beyond its `next`.
-  while (!keys.empty() && all.has_next() && *keys.rbegin() >= all.next())
-    keys.RemoveLast();
-  for (; static_cast<std::uint32_t>(keys.size()) > limit; keys.RemoveLast())
-    all.set_next(*keys.rbegin());
-  return all;
+  return merge_pages(pages, limit, &effect_wire::EntityKeys::mutable_keys, std::identity{});
 }
 
 }  // namespace quorate

@@ -2,6 +2,7 @@
 #include "runtime/framework/effects/workflow_requests.hpp"
 
 #include "runtime/encoding/base64.hpp"
+#include "runtime/framework/effects/merged_pages.hpp"
 
 #include <algorithm>
 #include <array>
@@ -116,25 +117,8 @@ std::string task_id(const effect_wire::Ticket& ticket) {
 
 std::optional<workflow_wire::Listing> merge_listings(std::span<const std::string_view> pages,
                                                      std::uint32_t limit) {
-  workflow_wire::Listing all;
-  auto& runs = *all.mutable_runs();
-  for (workflow_wire::Listing page; const auto bytes : pages) {
-    if (!page.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())))
-      return std::nullopt;
-    runs.MergeFrom(page.runs());
-    if (page.has_next() && (!all.has_next() || page.next() < all.next()))
-      all.set_next(page.next());
-  }
-  std::sort(runs.pointer_begin(), runs.pointer_end(),
-            [](const auto* left, const auto* right) { return left->key() < right->key(); });
-  // One shard has not looked beyond its `next`.
-  while (!runs.empty() && all.has_next() && runs.rbegin()->key() >= all.next())
-    runs.RemoveLast();
-  while (static_cast<std::uint32_t>(runs.size()) > std::max(limit, 1U)) {
-    all.set_next(runs.rbegin()->key());
-    runs.RemoveLast();
-  }
-  return all;
+  return merge_pages(pages, limit, &workflow_wire::Listing::mutable_runs,
+                     [](const auto& run) -> const std::string& { return run.key(); });
 }
 
 }  // namespace quorate

@@ -3,6 +3,7 @@
 #include "runtime/edges/http/http_options.hpp"
 #include "runtime/edges/http/json_text.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
+#include "runtime/edges/http/pages/paging.hpp"
 #include "runtime/encoding/base64.hpp"
 #include "runtime/encoding/hex.hpp"
 #include "runtime/framework/effects/effect_admin.hpp"
@@ -147,18 +148,10 @@ page_result list_table(const page_request& asked, const edge_backend& node, Sele
   wanted.mutable_of()->set_table(table);
   if (auto wrong = read_selection(asked, node, *wanted.mutable_of()))
     return std::move(*wrong);
-  std::uint64_t limit = 100;
-  if (const auto wrong = asked.query.read("limit", 1, limits::inspected_rows_max, limit))
-    return bad_parameter(*wrong);
-  wanted.set_limit(static_cast<std::uint32_t>(limit));
-  if (const auto* from = asked.query.find("from")) {
-    auto bytes = encoding::from_hex(*from);
-    if (!bytes)
-      return bad_parameter(R"(The parameter "from" must be the field "next" of the previous page.)");
-    if (!asked.keyspace.empty() && asked.query.find("shard") == nullptr)
-      return bad_parameter(R"(Each shard has its own pages, so "from" needs the parameter "shard".)");
-    wanted.set_from(std::move(*bytes));
-  }
+  if (auto wrong = read_paging(asked.query, limits::inspected_rows_max, wanted))
+    return std::move(*wrong);
+  if (asked.query.find("from") != nullptr && !asked.keyspace.empty() && asked.query.find("shard") == nullptr)
+    return bad_parameter(R"(Each shard has its own pages, so "from" needs the parameter "shard".)");
   return query_actor_service(asked, std::string{inspection_query} + wanted.SerializeAsString(),
                              answer_with<effect_wire::Listing>([table](const effect_wire::Listing& listing) {
                                return listing_json(listing, table);

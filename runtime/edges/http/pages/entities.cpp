@@ -8,6 +8,7 @@
 #include "runtime/edges/http/pages/json_body.hpp"
 #include "runtime/edges/http/pages/kv_json.hpp"
 #include "runtime/edges/http/pages/pages.hpp"
+#include "runtime/edges/http/pages/paging.hpp"
 #include "runtime/encoding/hex.hpp"
 #include "runtime/framework/effects/effect_admin.hpp"
 #include "runtime/framework/effects/entity_requests.hpp"
@@ -20,19 +21,11 @@ namespace quorate::pages {
 
 namespace {
 
-/// Reads the parameters "limit" and "from" into an EntityList or an Inspection, and the consistency.
+/// `Query` is EntityList or Inspection.
 template <class Query>
 std::optional<http_answer> read_entity_page(const page_request& asked, Query& wanted, own_request& read) {
-  std::uint64_t limit = 100;
-  if (const auto wrong = asked.query.read("limit", 1, limits::listed_entities_max, limit))
-    return bad_parameter(*wrong);
-  wanted.set_limit(static_cast<std::uint32_t>(limit));
-  if (const auto* from = asked.query.find("from")) {
-    auto bytes = encoding::from_hex(*from);
-    if (!bytes)
-      return bad_parameter(R"(The parameter "from" must be the field "next" of the previous page.)");
-    wanted.set_from(std::move(*bytes));
-  }
+  if (auto wrong = read_paging(asked.query, limits::listed_entities_max, wanted))
+    return wrong;
   return read_consistency(asked.query, read.request.kind);
 }
 
@@ -155,6 +148,9 @@ void read_correction(const nlohmann::json& body, const replicated_actor& actor, 
     row.set_entry(std::move(*entry));
   if (auto value = read_stored_field(body, "value", declared, stored_value_from_json))
     row.set_value(std::move(*value));
+  if (row.has_value() && declared != nullptr && !fits_stored_type(*declared, row.value()))
+    throw std::invalid_argument{"The bytes are not a value of the type that the actor's class declares for " +
+                                in_quotes(*name) + "."};
   if (row.has_value() == (body.contains("erase") && body["erase"] == true))
     throw std::invalid_argument{R"(The body needs either a "value" or "erase":true.)"};
 }

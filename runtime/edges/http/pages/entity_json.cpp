@@ -73,6 +73,11 @@ const stored_collection* find_stored(std::span<const stored_collection> declared
   return found == declared.end() ? nullptr : &*found;
 }
 
+bool fits_stored_type(const stored_collection& declared, std::string_view encoded) {
+  return (declared.type == nullptr && declared.prototype == nullptr) ||
+         stored_value_json(declared, encoded).has_value();
+}
+
 std::string version_text(std::uint64_t version) {
   std::string bytes;
   put_little(bytes, version);

@@ -42,4 +42,15 @@ stream_wish events_of_run(const std::string& key) {
   return stream;
 }
 
+std::optional<http_answer>
+answer_to_run_event(const feed_row& row, const stream_wish& stream, std::string_view type,
+                    const std::function<std::optional<http_answer>(const std::string& body)>& answer) {
+  effect_wire::Event event;
+  if (!event.ParseFromArray(row.bytes.view().data(), static_cast<int>(row.bytes.size())))
+    return unreadable_answer();
+  if (event.position() < stream.from || event.type() != type || qualified_key(event.from()) != stream.prefix)
+    return std::nullopt;
+  return answer(event.body());
+}
+
 }  // namespace quorate::pages

@@ -14,5 +14,9 @@ namespace quorate::pages {
                                         std::function<http_answer(std::string_view body)> answer);
 /// Selects the events of the run with this qualified key.
 [[nodiscard]] stream_wish events_of_run(const std::string& key);
+/// Returns the result of `answer` for the body of the row's event, if that has this type and `stream` selects it.
+[[nodiscard]] std::optional<http_answer>
+answer_to_run_event(const feed_row& row, const stream_wish& stream, std::string_view type,
+                    const std::function<std::optional<http_answer>(const std::string& body)>& answer);
 
 }  // namespace quorate::pages

@@ -92,15 +92,11 @@ struct response_reader {
   }
 
   [[nodiscard]] std::optional<http_answer> answer_if_awaited(const feed_row& row, stream_wish& stream) const {
-    effect_wire::Event event;
-    if (!event.ParseFromArray(row.bytes.view().data(), static_cast<int>(row.bytes.size())))
-      return unreadable_answer();
-    if (event.position() < stream.from || event.type() != workflow_messages::response ||
-        qualified_key(event.from()) != stream.prefix)
-      return std::nullopt;
-    const auto response = response_in(event.body());
-    return response && response->signal() == arrival ? std::optional{answer(response->outcome())}
-                                                     : std::nullopt;
+    return answer_to_run_event(row, stream, workflow_messages::response, [&](const std::string& body) {
+      const auto response = response_in(body);
+      return response && response->signal() == arrival ? std::optional{answer(response->outcome())}
+                                                       : std::nullopt;
+    });
   }
 };
 
@@ -123,7 +119,7 @@ void await_response(own_request& call, response_reader given, std::string_view i
   wait.timed_out = [](const stream_wish&) {
     return http_answer{
         202,
-        R"({"status":"pending","message":"The run has the signal, but has not responded yet; repeat the request with its Idempotency-Key."})"};
+        R"({"status":"pending","message":"The run has the signal, but has not responded yet; repeat the request with its Idempotency-Key. A stopped run responds only after a retry."})"};
   };
   wait.is_needed = [](std::string_view result) {
     const auto receipt = response_in(result);

@@ -94,18 +94,14 @@ bool begin_after_report(std::string_view body, stream_wish& stream) {
 
 /// It need not detect erased events: the wait then times out, and the next request finds the result in the run.
 std::optional<http_answer> answer_if_run_ended(const feed_row& row, stream_wish& stream) {
-  effect_wire::Event event;
-  if (!event.ParseFromArray(row.bytes.view().data(), static_cast<int>(row.bytes.size())))
-    return unreadable_answer();
-  if (event.position() < stream.from || event.type() != workflow_messages::ended ||
-      qualified_key(event.from()) != stream.prefix)
-    return std::nullopt;
-  workflow_wire::Ended ended;
-  if (!ended.ParseFromString(event.body()))
-    return unreadable_answer();
-  http_answer response;
-  append_run_end(response.body, ended);
-  return response;
+  return answer_to_run_event(row, stream, workflow_messages::ended, [](const std::string& body) {
+    workflow_wire::Ended ended;
+    if (!ended.ParseFromString(body))
+      return unreadable_answer();
+    http_answer response;
+    append_run_end(response.body, ended);
+    return response;
+  });
 }
 
 http_answer unfinished_run_answer(const stream_wish&) {
