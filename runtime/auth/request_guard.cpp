@@ -10,6 +10,19 @@
 
 namespace quorate {
 
+namespace {
+
+/// An administrator's request needs no right to its key, so the state machine's needs do not name it.
+access_need audited_key_of(const client_request& request) {
+  auto need = access_need::key(request.kind == request_kind::write ? access_verb::write : access_verb::read,
+                               request.key);
+  need.service = request.body.empty() ? service_id{} : static_cast<service_id>(request.body.view().front());
+  need.keyspace = request.shards.keyspace;
+  return need;
+}
+
+}  // namespace
+
 request_guard::request_guard(access_control& control, source from, bool current)
     : control_(control), from_(from), current_(current), rules_(control.rules()),
       enforced_(rules_ && rules_->judged()) {}
@@ -141,26 +154,28 @@ bool request_guard::authorize_reconfiguration(const cluster_wish& change) {
 bool request_guard::authorize(const client_request& request) {
   if (request.about_users)
     return request.kind != request_kind::write || authorize_change(request);
-  // The audit of an administrator's request has begun before its key was known.
-  if (right_ == required_right::admin && begun_ && !request.key.empty()) {
-    name_keys(request);
-    begun_->keys = entry().keys;
-  }
+  if (right_ == required_right::admin && audited_ && !request.key.empty())
+    subject_.keys = {audited_key_of(request)};
   const auto checked = enforced_ && !rules_->is_admin(who());
   if (right_ != required_right::data || !(checked || audited_))
     return true;
   name_keys(request);
   if (!checked)
     return true;
-  const auto why = rules_->refuse(who(), needs_, requested_message(request.body.view()));
+  auto why = rules_->refuse(who(), needs_, requested_message(request.body.view()));
   if (!why)
     return request.kind != request_kind::write || !request.shards.keyspace.empty() || request.for_pool ||
            authorize_in_state(request.key, request.body.view());
   if (const auto& alternative_of = control_.setup().alternative_needs;
       alternative_of && request.kind != request_kind::write && !request.for_pool)
-    if (const auto alternative = alternative_of(request, who());
-        alternative && !rules_->refuse(who(), *alternative))
-      return true;
+    if (const auto alternative = alternative_of(request, who())) {
+      auto lacking = rules_->refuse(who(), *alternative);
+      if (!lacking)
+        return true;
+      // The smaller right is the one to ask for.
+      if (needs_.size() == 1 && needs_.front().what == access_verb::admin)
+        why = std::move(lacking);
+    }
   return reject_if_current(denial_reason::forbidden, *why);
 }
 

@@ -71,6 +71,12 @@ bool authorize_call(request_guard& guard, http_call& call) {
   return guard.authorize(call.stream->needs);
 }
 
+bool may_act_at_once(const http_page& page) {
+  const auto takes_key = std::ranges::count(page.parameters, "key") > 0;
+  return page.kind == page_class::at_once || page.right == page_right::backup ||
+         (page.right == page_right::admin && !takes_key);
+}
+
 guarded_routes::update_keyspaces update_for(look_up_keyspaces lookup, const client_request& request) {
   if (lookup.briefly)
     return {std::min<duration>(request.timeout, std::chrono::seconds{1})};
@@ -96,11 +102,8 @@ bool guarded_routes::admit(request_guard& guard, const http_page& page, const ht
   if (!guard.admit(right_of(page.right), audit_class_of(page, request.method)) ||
       (!request.keyspace_lookup && !guard.charge(request.body.size())))
     return false;
-  // These handlers may act at once. For the others the audit waits until the request is authorized and its
-  // keys are known.
-  return (page.kind != page_class::at_once && page.right != page_right::admin &&
-          page.right != page_right::backup) ||
-         guard.begin_audit();
+  // For the other handlers the audit waits until the request is authorized and its keys are known.
+  return !may_act_at_once(page) || guard.begin_audit();
 }
 
 guarded_routes::resolution guarded_routes::resolve(http_request& request, std::string_view certificate,

@@ -253,7 +253,7 @@ bool actor_host::frees_space(const command_view& command) const {
 }
 
 std::vector<access_need> actor_host::needs(const command_view& command) const {
-  // It needs `admin` too. This puts the key into the audit log.
+  // It needs `admin` too. This puts the key into the audit log of a correction that is sent as bytes.
   if (const auto correction = correction_in(command.body))
     return {access_need::key(access_verb::write, correction->of().actor() + '/' + correction->of().key())};
   auto all = actor_needs(access_verb::write, command.body);
