@@ -51,6 +51,12 @@ refused::refused(const reply& r)
     shards = text_of(body, "shards");
 }
 
+endpoints common::cluster() const {
+  endpoints out{nodes, std::chrono::milliseconds{timeout_ms}, who};
+  out.trace_as(traceparent);
+  return out;
+}
+
 std::string common::scoped(const std::string& target) const {
   if (keyspace.empty())
     return target;

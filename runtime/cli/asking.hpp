@@ -19,13 +19,14 @@ struct common {
   std::uint64_t timeout_ms = 5'000;
   bool raw = false;  ///< answers as the node has sent them
   credentials who = {};
-  std::string keyspace = {};  ///< that data requests go to; empty: none
-  std::string shard = {};     ///< its number; empty: chosen by the key
-  std::string shards = {};    ///< the count that `shard` refers to; empty: not stated
+  std::string keyspace = {};     ///< that data requests go to; empty: none
+  std::string shard = {};        ///< its number; empty: chosen by the key
+  std::string shards = {};       ///< the count that `shard` refers to; empty: not stated
+  std::string traceparent = {};  ///< empty: requests are not traced
 
   /// Returns the target of a data request, such as "/kv?limit=1", within `keyspace` and `shard`.
   [[nodiscard]] std::string scoped(const std::string& target) const;
-  [[nodiscard]] endpoints cluster() const { return {nodes, std::chrono::milliseconds{timeout_ms}, who}; }
+  [[nodiscard]] endpoints cluster() const;
 };
 
 /// An answer that is no success, as an end of the program.

@@ -4,6 +4,7 @@
 #include "actors/spelling.hpp"
 #include "runtime/cli/output.hpp"
 #include "runtime/cli/verbs.hpp"
+#include "runtime/encoding/trace_context.hpp"
 
 #include <algorithm>
 #include <array>
@@ -25,6 +26,18 @@ std::uint64_t factor_of(std::string_view suffix, value_type type) {
     if (name == suffix)
       return type == value_type::milliseconds ? ms : type == value_type::seconds ? ms / 1'000 : 0;
   return 0;
+}
+
+/// Returns the header for all requests of this process. The first call prints the trace's ID.
+const std::string& traceparent_of_process() {
+  static const auto header = [] {
+    const auto* inherited = std::getenv("TRACEPARENT");
+    const auto context = read_traceparent(inherited != nullptr ? inherited : "")
+                             .value_or(trace_context{random_key(), random_key().substr(0, 16)});
+    print_note("trace " + context.trace);
+    return "00-" + context.trace + '-' + context.parent + "-01";
+  }();
+  return header;
 }
 
 parameter changed(parameter copy, bool parameter::*field) {
@@ -189,6 +202,8 @@ common invocation::settings() const {
   out.who.optional_on_loopback = !has("--config") && !has("--identity") && !has("--token-file") &&
                                  std::getenv("QUORATE_CURL_CONF") == nullptr &&
                                  std::getenv("QUORATE_TOKEN_FILE") == nullptr;
+  if (has("--trace"))
+    out.traceparent = traceparent_of_process();
   if (chosen != nullptr && chosen->is_data_command) {
     out.keyspace = text("--keyspace");
     out.shard = text("--shard");

@@ -93,7 +93,7 @@ void adapt_to_etcd_mode(finding& found) {
     remedy = "Use --client-cert-auth, run etcdctl user add root, and then etcdctl auth enable.";
   else if (remedy.find("--join=") != std::string::npos ||
            remedy.find("old data directories with --join") != std::string::npos)
-    remedy += " Etcd mode has no --join: see \"In etcd mode\" in docs/operations/recovery.md.";
+    remedy += " Etcd mode has no --join: see \"Recovery\" in docs/operations/etcd-mode.md.";
   else if (const auto at = remedy.find("--join"); at != std::string::npos)
     remedy.replace(at, std::strlen("--join"), "an empty directory after etcdctl member add");
   for (const auto& [native, etcd] :

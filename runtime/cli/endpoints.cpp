@@ -184,6 +184,8 @@ http_client::result endpoints::attempt(const request& what, http_client::limits 
     http_client::ask_for_built_in(out);
     if (!who_.authorization.empty() && (secure || !who_.optional_on_loopback))
       out.fields["Authorization"] = who_.authorization;
+    if (!traceparent_.empty())
+      out.fields["traceparent"] = traceparent_;
     auto result = open_->send(out, within, sink);
     if (const auto* got = std::get_if<http_client::response>(&result);
         got != nullptr && omit_refused_shard_count(*got, target))

@@ -119,6 +119,8 @@ public:
 
   /// Makes all calls throw `cancelled` while `descriptor` is readable.
   void cancel_on(int descriptor) { cancel_descriptor_ = descriptor; }
+  /// Sends this W3C header with every request, unless it is empty.
+  void trace_as(std::string traceparent) { traceparent_ = std::move(traceparent); }
   /// Closes the connection, so that the next request goes to the next endpoint.
   void use_next();
   /// The endpoint that gave the last response, in a form that the constructor accepts.
@@ -139,6 +141,7 @@ private:
   std::vector<http_client::address> nodes_;
   std::chrono::milliseconds timeout_;
   credentials who_;
+  std::string traceparent_;
   std::size_t current_ = 0;
   int cancel_descriptor_ = -1;
   std::shared_ptr<const http_client::client_tls> tls_;

@@ -175,7 +175,7 @@ int run_entity_send(const invocation& args) {
     current = key;
     // The line is also there if this process is killed.
     if ((sent + skipped) % 1'000 == 0)
-      print_note("to continue from here, add " + resume_text());
+      print_note("if this is interrupted, continue with " + resume_text());
     const auto value = key_as_json(key, example);
     if (!value) {
       skip("the key does not fit the field");

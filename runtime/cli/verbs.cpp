@@ -70,6 +70,8 @@ command all_commands() {
        number_value("--shard", "Address this whole shard of the keyspace").between(0, 1'023),
        number_value("--shards", "With --shard: the keyspace's number of shards, required if it was split")
            .between(1, 1'024),
+       flag("--trace",
+            "Trace the requests, within the trace of TRACEPARENT if that is set, and print the trace ID"),
        flag("--json", "Print JSON, one document per line")}};
   add_under(root, "Key-value commands", {add_key_commands});
   add_under(root, "Actor and log commands",

@@ -2,9 +2,12 @@
 """Entities, the log of handlers and traces on real nodes. The program is actor_node/inspection.hpp."""
 import contextlib
 import json
+import os
+import re
 import sys
 import unittest
 import urllib.parse
+from unittest import mock
 
 from cluster import BUILD, ROOT, TIMEOUT_SECONDS, Cluster, wait_until
 from openapi_contract import DOCUMENT, read_checked, route_of
@@ -107,6 +110,7 @@ class Entities(InspectionCase):
         for wrong in ({"entry": ["Ulysses", 40000]}, {"entry": "Ulysses"}, {"value": {"titel": ""}},
                       {"erase": True}, {"version": "1"}, {"name": "undeclared"}, {"colour": 1}):
             self.call("PUT", target, book | wrong, status=400)
+        self.call("PUT", target, {"name": "dusted", "version": "none", "value_base64": "/w=="}, status=400)
         self.call("PUT", target, book)
         self.assertEqual(self.node.ok("POST", SHELVES + "/Browse", {"shelf": "a"}).json(), 2)
         self.cli("entity", "erase", "shelves", "a", "books", '--entry=["Emma",-2]',
@@ -116,7 +120,8 @@ class Entities(InspectionCase):
         self.assertRegex(shown, r"(?s)Ulysses.*dusted\t-\t\w+\t5\n.*dust\s")
         self.assertNotIn("Emma", shown)
         audited = (self.node.directory / "audit.log").read_text()
-        self.assertRegex(audited, 'PUT [^"]*/entity.*"key":"shelves/a"')
+        for method in "PUT", "GET":
+            self.assertRegex(audited, method + ' [^"]*/entity.*"begun".*"key":"shelves/a"')
         self.assertNotIn("77001", audited)
 
         refusal = self.call("POST", "/workflows/delivery", {}, status=400)
@@ -133,7 +138,8 @@ class Entities(InspectionCase):
         token = self.token_with("ada", ["read", "write"], "shelves/ada")
         self.assertEqual(self.call("GET", SHELVES + "/entities?prefix=ada", token=token)["entities"],
                          [{"key": "ada1"}])
-        self.call("GET", SHELVES + "/entities?prefix=a", status=403, token=token)
+        refusal = self.call("GET", SHELVES + "/entities?prefix=a", status=403, token=token)
+        self.assertRegex(refusal["message"], "may not read .*shelves/a")
         self.call("GET", SHELVES + "/entity?key=ada1", status=403, token=token)
         self.call("PUT", SHELVES + "/entity?key=ada1", {"name": "dusted", "version": "none", "value": 1},
                   status=403, token=token)
@@ -207,6 +213,16 @@ class LogsAndTraces(InspectionCase):
         self.cli("entity", "set", "stock", "lamp", "amount", "3", "--if-version=" + version)
         self.cli("workflow", "retry", "checkout", "o1")
         wait_until("the order", lambda: "unpaid" in self.cli("workflow", "show", "checkout", "o1"))
+        self.assertRegex((self.node.directory / "audit.log").read_text(), '/retry.*"key":"checkout/o1"')
+
+    def test_the_cli_starts_a_trace_or_continues_that_of_its_caller(self):
+        self.open()
+        call = ["--trace", "actor", "call", "shelves", "Dust", '{"shelf":"a"}']
+        started = re.search("trace ([0-9a-f]{32})", self.cli(*call))[1]
+        with mock.patch.dict(os.environ, TRACEPARENT=TRACED["traceparent"]):
+            self.assertIn("trace " + TRACE, self.cli(*call))
+        for trace in started, TRACE:
+            wait_until("the span", lambda: b"shelves Dust" in self.node.request("GET", "/trace/" + trace).body)
 
 
 class PythonClient(InspectionCase):
