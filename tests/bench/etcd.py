@@ -223,7 +223,7 @@ def parse_options():
     parser.add_argument("--steady-seconds", type=int, default=60)
     parser.add_argument("--largest", type=int, default=10_000_000, help="keys of the largest store")
     parser.add_argument("--output", type=Path, default=Path("build/bench"), help="directory for plots")
-    parser.add_argument("--update-docs", action="store_true", help="rewrite the manual's tables and plots")
+    parser.add_argument("--update-docs", action="store_true", help="rewrite the manual's tables")
     parser.add_argument("--smoke", action="store_true", help="only check that the benchmark runs")
     options = parser.parse_args()
     if unknown := set(options.only) - set(PARTS):

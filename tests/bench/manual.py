@@ -23,8 +23,8 @@ class Table:
 
 # The arguments of run.sh, and what to copy from the output. With --update-docs a benchmark does that itself.
 RUNS = {
-    "etcd": ("etcd -- --update-docs", []),
-    "peers": ("peers -- --update-docs", []),
+    "etcd": ("etcd -- --update-docs --only=puts,mixes,setups,scans,gaps,keys,kubernetes,delete", []),
+    "peers": ("peers -- --update-docs --only=puts,actors,workflows,builds", []),
     "wan": ("wan -- --update-docs --seconds=10", []),
     "typed": ("typed -- --update-docs", []),
     "pools": ("pools -- --update-docs", []),
@@ -38,19 +38,13 @@ RUNS = {
         Table("shard-faults", ["event", "p99 ms", "slowest ms", "failed"])]),
     "shard-split": ("scale -- --only=split", [
         Table("shard-split", ["keys of 1 KiB", "seconds", "commands/s", "p99 ms", "slowest ms", "failed"])]),
-    "shard-spread": ("scale -- --only=overhead,spread,auto", [
-        Table("shard-overhead", ["unsharded", "3 shards", "ratio"]),
-        Table("shard-spread", ["sent to", "3 nodes", "12 nodes", "ratio"]),
-        Table("shard-auto", ["created on nodes", "shards", "CPU µs per node and put", "ratio"])]),
+    "shard-spread": ("scale -- --only=spread", [
+        Table("shard-spread", ["sent to", "3 nodes", "12 nodes", "ratio"])]),
     "sync": ("sync -- --random", [
         Table("sync", ["node", "received MiB", "seconds", "% of plain copy", "p99 before ms",
                        "p99 during sync ms"])]),
-    "client": ("client -- --systems=mencius", [
-        Table("client", ["system", "outstanding", "commands/s", "p50 ms", "p99 ms"])]),
     "compare": ("compare -- --systems=mencius,paxos,raft --clients=1,256 --seconds=5", [
         Table("protocols", ["system", "clients", "writes/s"])]),
-    "steady": ("steady", [Table("tail", ["load", "p50 ms", "p99 ms", "p99.9 ms"]),
-                          Table("freezes", ["writes/s", "median"])]),
     "length": ("length", [Table("length", ["", "figure", "unit"])]),
 }
 

@@ -55,8 +55,7 @@ class Report:
         text = (f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 760 {height}" '
                 'font-family="sans-serif" font-size="12">\n'
                 f'<rect width="100%" height="100%" fill="white"/>\n{"".join(parts)}</svg>\n')
-        for directory in [self.output, *([ROOT / "docs/images"] if self.update_docs else [])]:
-            (directory / f"{name}.svg").write_text(text)
+        (self.output / f"{name}.svg").write_text(text)
 
 
 def without_goals(text):
