@@ -77,6 +77,18 @@ TEST_CASE("a run logs each line once, as text, and only for the batch's proposer
     CHECK(line.find_first_of("\n\x1b") == std::string::npos);
 }
 
+TEST_CASE("a long line is cut between characters") {
+  const quorate::probe_view empty;
+  lone_shard shard{empty, three_signals};
+  listener heard{shard};
+  heard.send(Begin{"a", 7});
+  std::string text;
+  for (int i = 0; i < 400; ++i)
+    text += "€";
+  heard.send(Say{"a", text});
+  CHECK(heard.lines.back().ends_with(": " + text.substr(0, 1'023)));
+}
+
 TEST_CASE("a node's handlers may log a burst, and then 100 lines a second") {
   quorate::time_point now = 1h;
   std::vector<std::string> lines;

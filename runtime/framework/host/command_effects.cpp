@@ -28,8 +28,11 @@ caller_info client_named(std::string_view name) {
 }
 
 std::string handler_log_line(const handler_call& by, std::string_view link, std::string_view text) {
-  return describe_entity(by.actor, by.key, link) + ": " +
-         printable(text.substr(0, limits::log_line_bytes_max));
+  auto end = std::min(text.size(), limits::log_line_bytes_max);
+  // The cut does not divide a UTF-8 sequence.
+  while (end > 0 && end < text.size() && (static_cast<unsigned char>(text[end]) & 0xc0U) == 0x80)
+    --end;
+  return describe_entity(by.actor, by.key, link) + ": " + printable(text.substr(0, end));
 }
 
 /// Returns a letter from the target of `question` to its sender, without its type and body.
