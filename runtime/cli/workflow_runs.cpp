@@ -98,6 +98,19 @@ void check_unserved_tasks(const common& settings, const std::string& workflow, c
       add(type, "a run", waited_ms, "perform " + type);
 }
 
+/// Adds to the workflow's own keyspaces those in which a node counts its runs, such as a restored copy.
+std::set<std::string> keyspaces_with_runs(const nlohmann::json& workflow, const nlohmann::json& listing,
+                                          const std::vector<node_report>& reports) {
+  const auto own = keyspaces_of_workflow(workflow, listing);
+  std::set<std::string> names{own.begin(), own.end()};
+  for (const auto& report : reports)
+    for (const auto& group : list_of(report.actors, "groups"))
+      for (const auto& counted : list_of(group, "workflows"))
+        if (text_of(counted, "name") == text_of(workflow, "name"))
+          names.insert(text_of(group, "keyspace"));
+  return names;
+}
+
 }  // namespace
 
 nlohmann::json fetch_workflows(const common& settings) {
@@ -184,7 +197,7 @@ std::vector<finding> diagnose_workflows(common settings, const std::vector<node_
   auto page = nlohmann::json::object();
   check("workflows", [&] { page = parse_object(ask(to, {"GET", "/workflows"}).body); });
   for (const auto& workflow : list_of(page, "workflows"))
-    for (const auto& keyspace : keyspaces_of_workflow(workflow, source->keyspace_listing)) {
+    for (const auto& keyspace : keyspaces_with_runs(workflow, source->keyspace_listing, reports)) {
       settings.keyspace = keyspace;
       const auto name = text_of(workflow, "name");
       check("the workflow " + name, [&] {
