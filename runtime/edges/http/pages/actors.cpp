@@ -17,11 +17,21 @@ std::span<const replicated_actor> hosted_actors(const edge_backend& node) {
   return machine == nullptr ? std::span<const replicated_actor>{} : actors_of(*machine);
 }
 
+namespace {
+
+/// A full disk stops only writes.
+std::shared_ptr<const store_view> readable_actor_rows(const data_backend& data) {
+  const auto health = data.health();
+  return health.ok || health.why == errc::disk_full ? data.local_state(actor_service) : nullptr;
+}
+
+}  // namespace
+
 page_result get_actors(const page_request&, const edge_backend& node) {
   if (auto refusal = refusal_before_joining(node))
     return std::move(*refusal);
   const auto actors = hosted_actors(node);
-  const auto rows = actors.empty() ? nullptr : node.data->state(actor_service);
+  const auto rows = actors.empty() ? nullptr : readable_actor_rows(*node.data);
   if (!actors.empty() && !rows)
     return error_answer(http_error::no_quorum, "This node is not ready; try another node.");
   auto list = nlohmann::ordered_json::array();
