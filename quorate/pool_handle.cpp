@@ -7,10 +7,11 @@
 
 namespace quorate {
 
-actor_request detail::make_broadcast(std::string_view pool, std::string_view name, std::string_view message) {
-  auto request = make_actor_request({pool, name, std::nullopt, message}, false);
-  request.body = with_verb(request.body, pool_verb::broadcast);
-  return request;
+actor_request detail::make_broadcast(std::string_view pool, std::string_view name, std::string_view message,
+                                     const caf::message& request) {
+  auto call = traced_as_in(make_actor_request({pool, name, std::nullopt, message}, false), request);
+  call.body = with_verb(call.body, pool_verb::broadcast);
+  return call;
 }
 
 message_or_failure detail::decode_broadcast(const completed_request& done, pool_response_decoder decode) {

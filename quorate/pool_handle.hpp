@@ -29,7 +29,7 @@ inline constexpr bool is_idempotent = [] {
 using pool_response_decoder = message_or_failure (*)(const completed_request&);
 
 [[nodiscard]] actor_request make_broadcast(std::string_view pool, std::string_view name,
-                                           std::string_view message);
+                                           std::string_view message, const caf::message& request);
 /// Returns a broadcast_result, whose values `decode` reads.
 [[nodiscard]] message_or_failure decode_broadcast(const completed_request& done,
                                                   pool_response_decoder decode);
@@ -72,7 +72,8 @@ struct pool_handle<Pool, caf::typed_actor<caf::result<Responses>(Messages)...>> 
   static handle_operation broadcast_operation(const std::string& pool) {
     return {caf::type_id_v<Message>,
             [pool](const caf::message& m) {
-              return make_broadcast(pool, cached_message_name<Message>(), encode_value(m.get_as<Message>(0)));
+              return make_broadcast(pool, cached_message_name<Message>(), encode_value(m.get_as<Message>(0)),
+                                    m);
             },
             [](const completed_request& done) { return decode_broadcast(done, &decode<Response>); },
             is_idempotent<Pool, Message>};

@@ -122,6 +122,22 @@ TEST_CASE("a running handler sees its cancellation and its deadline, and its res
   }
 }
 
+TEST_CASE("a broadcast passes its trace to each node's instance") {
+  const std::string trace(32, 'a');
+  std::vector<std::string> seen;
+  const auto function = [&seen](patient::handle::pointer, const instance_context& context) {
+    return patient::handle::behavior_type{[&seen, context](const Lookup&) {
+      seen.push_back(context.traceparent().substr(0, 35));
+      return Done{};
+    }};
+  };
+  test_cluster cluster{{}, make_pool<patient>("patient", function)};
+  cluster.run_for(2s);
+  REQUIRE(cluster.call(cluster.broadcast<patient>("patient"), Lookup{"k"},
+                       request_options{.traceparent = "00-" + trace + "-00f067aa0ba902b7-01"}));
+  CHECK(seen == std::vector<std::string>(3, "00-" + trace));
+}
+
 TEST_CASE("a broadcast runs once on each node, and has a result for one that is down") {
   const auto log = std::make_shared<work_log>();
   test_cluster cluster{{},

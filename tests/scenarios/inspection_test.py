@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import re
+import shutil
 import sys
 import unittest
 import urllib.parse
@@ -132,6 +133,17 @@ class Entities(InspectionCase):
                             {"name": run["name"], "version": run["version"], "erase": True}, status=412)
         self.assertIn("workflow", refusal["message"])
 
+    def test_the_cli_finds_an_entity_on_a_full_disk(self):
+        program = BUILD / "tests/scenarios/actor_node/fragile_checkout"
+        self.open(program=program, keyspaces=("amounts",))
+        self.cli("actor", "call", "stock", "Add", '{"name":"lamp","amount":2}')
+        self.node.stop()
+        reserve_mib = 2 * shutil.disk_usage(self.cluster.path).free >> 20
+        self.cluster.settings = f"limits {{ disk-reserve = {reserve_mib}MiB }}"
+        self.node.start(program=program)
+        wait_until("the full disk", lambda: self.node.request("PUT", "/kv/k", "v").status == 507)
+        self.assertRegex(self.cli("entity", "show", "stock", "lamp"), r"amount.*\t2\n")
+
     def test_keys_need_read_and_rows_need_admin(self):
         self.open()
         self.shelve("ada1")
@@ -193,6 +205,12 @@ class LogsAndTraces(InspectionCase):
             self.node.ok("POST", SHELVES + "/Dust", {"shelf": "b"}, headers | more)
         self.assertEqual(self.rows("b")["dusted"]["value"], 1)
 
+    def test_a_broadcast_continues_its_trace_on_each_node(self):
+        self.open(3, keyspaces=())
+        wait_until("the pool", lambda: self.node.request("POST", "/pools/cleaner/Dust", {}).status == 200)
+        responses = self.node.ok("POST", "/pools/cleaner/Dust?broadcast=true", {}, TRACED).json()["nodes"]
+        self.assertEqual({TRACE in one["response"] for one in responses}, {True})
+
     def test_a_stopped_order_is_traced_to_its_data_corrected_and_retried(self):
         self.open(program=BUILD / "tests/scenarios/actor_node/fragile_checkout",
                   keyspaces=("checkouts", "amounts"))
@@ -210,6 +228,9 @@ class LogsAndTraces(InspectionCase):
         shown = json.dumps(self.node.ok("GET", "/console/state").json()["log"])
         self.assertIn("from a handler", shown)
         self.assertNotRegex(shown, "lamp|negative|stored amount")
+        self.cli("keyspace", "backup", "checkouts", "saved")
+        self.cli("keyspace", "restore", "copy", "saved")
+        wait_until("doctor", lambda: b"retry checkout --keyspace=copy" in self.cluster.cli("doctor").stdout)
         self.cli("entity", "set", "stock", "lamp", "amount", "3", "--if-version=" + version)
         self.cli("workflow", "retry", "checkout", "o1")
         wait_until("the order", lambda: "unpaid" in self.cli("workflow", "show", "checkout", "o1"))

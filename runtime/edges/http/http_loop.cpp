@@ -6,6 +6,7 @@
 #include "runtime/encoding/number.hpp"
 #include "runtime/framework/replicated/actor_request.hpp"
 #include "runtime/framework/replicated/trace_link.hpp"
+#include "runtime/messages/pool_messages.hpp"
 #include "runtime/sockets/host_port.hpp"
 #include "runtime/sockets/listening_socket.hpp"
 
@@ -254,8 +255,11 @@ std::string http_loop::pass_trace_on(const trace_context& trace, client_request&
       request.key.size() + request.body.size() + trace_link::bytes > limits::command_bytes_max)
     return {};
   auto span = channel_.reporter().draw_span_id();
-  request.body = with_trace(request.body, trace_link::of({trace.trace, span, true}));
-  return has_trace(request.body.view()) ? span : std::string{};
+  const auto is_broadcast = request.for_pool && has_verb(request.body, pool_verb::broadcast);
+  const auto traced = with_trace(is_broadcast ? with_verb(request.body, pool_verb::call) : request.body,
+                                 trace_link::of({trace.trace, span, true}));
+  request.body = is_broadcast ? with_verb(traced, pool_verb::broadcast) : traced;
+  return has_trace(traced.view()) ? span : std::string{};
 }
 
 void http_loop::report(const http_page* page, request_report what, http_answer& answer) {
