@@ -174,7 +174,7 @@ void run_progress::go_on() {
   if (replay_due_ms().value_or(UINT64_MAX) > now_ms_ || effects_.is_paused())
     return;
   if (const auto* guard = handler_guard::current(); guard != nullptr && guard->replay_refusal() != nullptr)
-    return stop(*guard->replay_refusal());
+    return stop(std::string{suspended_run_text} + *guard->replay_refusal());
   auto replayed = replay_run(flow_, call_.key.value(), store_, now_ms_, replay_purpose::turn);
   run_.set_is_at_limit(replayed.is_at_limit);
   // See `handle_exception`.

@@ -175,8 +175,7 @@ workflow_wire::Report show_stored_run(const workflow_definition& flow, const han
     report.mutable_run()->set_status_value(stored.run().status_value());
     add_journal(report, stored);
   }
-  if (wanted.with_details() &&
-      (stored.run().steps() > 0 || stored.run().status() == workflow_wire::STOPPED)) {
+  if (wanted.with_details()) {
     auto replayed = replay_run(flow, *call.key, stored, report.now_ms(), replay_purpose::inspection);
     report.mutable_messages()->Add(replayed.messages.begin(), replayed.messages.end());
     if (!has_ended(stored.run()))

@@ -72,6 +72,14 @@ std::vector<step_outcome> outcomes_in(const Step& step) {
   return outcomes;
 }
 
+/// Whether the code after the recorded steps must not run: it has crashed or hung, or it has never run and is of no interest.
+bool ends_at_last_step(const workflow_wire::Run& run, replay_purpose purpose) {
+  if (purpose == replay_purpose::turn)
+    return false;
+  return run.status() == workflow_wire::STOPPED ? run.reason().starts_with(suspended_run_text)
+                                                : purpose == replay_purpose::inspection;
+}
+
 class replayer final : public flow_steps {
 public:
   replayer(const workflow_definition& flow, std::string_view key, const run_store& stored,
@@ -115,9 +123,7 @@ public:
       compare_messages(wanted, step);
     if (purpose_ == replay_purpose::inspection && wanted.encode)
       show_messages(wanted, step);
-    // What follows may never have run, or may have crashed or hung.
-    if (purpose_ == replay_purpose::inspection && next_ + 1 == run_.steps() &&
-        run_.status() != workflow_wire::STOPPED)
+    if (next_ + 1 == run_.steps() && ends_at_last_step(run_, purpose_))
       wait();
     produce_effects(wanted, step);
     if (step.ended_ms() == 0 && !step.is_started())
@@ -478,6 +484,8 @@ replay_result replay_run(const workflow_definition& flow, std::string_view key, 
                          std::uint64_t now_ms, replay_purpose purpose) {
   ENSURE(stored.exists() && (!has_ended(stored.run()) || purpose == replay_purpose::inspection),
          "only an unfinished run can be replayed");
+  if (stored.run().steps() == 0 && ends_at_last_step(stored.run(), purpose))
+    return {};
   return replayer{flow, key, stored, now_ms, purpose}.run();
 }
 

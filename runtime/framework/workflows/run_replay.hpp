@@ -15,6 +15,9 @@ namespace quorate {
 inline constexpr std::uint64_t timer_delay_max_ms =
     std::chrono::milliseconds{limits::timer_delay_max}.count();
 
+/// Begins the reason of a run that has stopped because its function crashes or hangs. Queries do not run it beyond its steps.
+inline constexpr std::string_view suspended_run_text = "The run is suspended. ";
+
 /// A message or an event that a step has produced.
 struct step_effect {
   step_kind kind = step_kind::ask;
