@@ -10,6 +10,9 @@ namespace quorate {
 
 namespace {
 
+/// Releases before this feature level check the scope against `needs`, and ignore `revised_needs`.
+constexpr std::uint32_t first_revised_level = 9;
+
 machine_answer missing_scope() {
   return {errc::invalid_command, "the request does not say which keys of the shard it is for"};
 }
@@ -36,7 +39,7 @@ public:
     std::vector<std::pair<std::size_t, machine_answer>> refused;  // with their positions
     for (std::size_t i = 0; i < commands.size(); ++i) {
       auto command = commands[i];
-      if (auto refusal = admit(command))
+      if (auto refusal = admit(command, state.level()))
         refused.emplace_back(i, std::move(*refusal));
       else
         accepted.push_back(command);
@@ -145,16 +148,26 @@ public:
 
 private:
   /// Removes the command's scope. Returns the response if the command must not be executed.
-  [[nodiscard]] std::optional<machine_answer> admit(command_view& command) const {
+  [[nodiscard]] std::optional<machine_answer> admit(command_view& command, std::uint32_t level) const {
     if (command.kind == command_kind::node)
       return std::nullopt;
     const auto parts = split_scope(command.body);
     if (!parts)
       return missing_scope();
     command.body = parts->body;
-    if (auto wrong = check_scope(parts->scope, machine_wrapper::needs(command), shard_, shards_))
-      return machine_answer{wrong->code, std::move(wrong->message)};
-    return std::nullopt;
+    auto wrong = check_scope(parts->scope, machine_wrapper::needs(command), shard_, shards_);
+    if (wrong && level < first_revised_level)
+      if (const auto earlier = needs_in_earlier_releases(command))
+        wrong = check_scope(parts->scope, *earlier, shard_, shards_);
+    return wrong ? std::optional{machine_answer{wrong->code, std::move(wrong->message)}} : std::nullopt;
+  }
+
+  /// Returns nothing unless the command has other needs from `first_revised_level` on.
+  [[nodiscard]] std::optional<std::vector<access_need>>
+  needs_in_earlier_releases(const command_view& command) const {
+    return machine_wrapper::revised_needs(command, first_revised_level)
+               ? std::nullopt
+               : machine_wrapper::revised_needs(command, first_revised_level - 1);
   }
 
   std::uint32_t shard_;

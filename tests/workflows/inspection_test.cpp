@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The log of handlers, traces across actors, the messages of a run's steps, and lists of entities.
+#include "actors/handler_guard.hpp"
 #include "runtime/framework/replicated/trace_link.hpp"
+#include "runtime/shards/scoped_machine.hpp"
+#include "runtime/shards/shard_scope.hpp"
 #include "tests/workflows/lone_shard.hpp"
 
 namespace workflows_test {
@@ -210,6 +213,60 @@ TEST_CASE("the details of a run that has not stopped need no code after its last
   const auto response = shard.host().query(show.body.view().substr(1), shard.rows);
   CHECK(quorate::effect_rows::parse<quorate::workflow_wire::Report>(response.body).messages_size() == 1);
   CHECK(continued == 1);
+}
+
+TEST_CASE("neither the details nor a check of a suspended run reach the code that has crashed") {
+  struct suspending_guard final : quorate::handler_guard {
+    suspending_guard() : handler_guard(nullptr, {}, {}, false) {}
+    std::optional<std::string> enter(const quorate::guarded_call&) override { return std::nullopt; }
+    [[nodiscard]] const std::string* replay_refusal() const override { return &reason; }
+    std::string reason = "It has crashed.";
+  };
+  int crashes = 0;
+  const quorate::probe_view empty;
+  lone_shard shard{empty, [&](const Begin&, quorate::flow& flow) {
+                     static_cast<void>(flow.receive<Say>());
+                     return std::to_string(++crashes);
+                   }};
+  REQUIRE(shard.send(Begin{"a"}) == errc::ok);
+  {
+    suspending_guard guard;
+    REQUIRE(shard.send(Say{"a", "go"}) == errc::ok);
+  }
+  REQUIRE(shard.report_with_steps().run().status() == quorate::workflow_wire::STOPPED);
+  const auto ask = [&](const quorate::actor_request& request) {
+    return shard.host().query(request.body.view().substr(1), shard.rows).code;
+  };
+  quorate::workflow_wire::Show details;
+  details.set_with_details(true);
+  CHECK(ask(quorate::workflow_request("script", built_in::show, "a", details)) == errc::ok);
+  CHECK(crashes == 0);
+  quorate::workflow_wire::List check;
+  check.set_check(true);
+  CHECK(ask(quorate::workflow_request("script", built_in::list, std::nullopt, check)) == errc::ok);
+  CHECK(crashes == 0);
+}
+
+TEST_CASE("below level 9, a shard takes a traced command for malformed whatever its routing key is") {
+  const auto code_at = [](std::uint32_t level) {
+    const auto actors =
+        std::make_shared<const std::vector<quorate::replicated_actor>>(release(three_signals));
+    const auto shard = quorate::make_scoped_machine(std::make_unique<quorate::actor_host>(actors), 0, 1);
+    const auto request = quorate::make_actor_request(
+        {"script", quorate::message_name<Begin>(), "a", quorate::encode_value(Begin{"a"})}, false);
+    const auto traced = quorate::with_trace(request.body, std::string(quorate::trace_link::bytes, 'x'));
+    const auto body = quorate::with_scope({"other"}, traced.view().substr(1));
+    quorate::command_view command{};
+    command.kind = quorate::command_kind::machine;
+    command.body = body.view();
+    const quorate::probe_view empty;
+    quorate::batch_state rows{&empty, level};
+    std::vector<quorate::machine_answer> answers;
+    shard->apply(quorate::log_index{1}, {&command, 1}, rows, answers);
+    return answers.at(0).code;
+  };
+  CHECK(code_at(8) == errc::invalid_command);
+  CHECK(code_at(9) == errc::cross_shard);
 }
 
 TEST_CASE("the keys of entities come in pages by prefix, across shards") {
