@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The checkout sample with mistakes, for checkout_mistakes_test.py. An order's name selects one. With FEE set, this is a release
 // that takes a fee for each payment.
+#include "actors/sanitized.hpp"
 #include "quorate/process.hpp"
 #include "samples/checkout/checkout.hpp"
 
@@ -25,8 +26,9 @@ struct careless_checkout : store::checkout {
   std::string run(const store::Place& place, quorate::flow& flow) const {
     // A fault before the first step would only fail the start.
     flow.sleep(std::chrono::milliseconds{1});
+    // A node with a sanitizer leaves SIGSEGV to it, and so takes a second crash to name the call.
     if (place.order.starts_with("null"))
-      static_cast<void>(std::raise(SIGSEGV));
+      static_cast<void>(std::raise(quorate::sanitized ? SIGABRT : SIGSEGV));
     while (place.order.starts_with("loop"))
       std::this_thread::sleep_for(std::chrono::milliseconds{10});
     if (place.order.starts_with("clock"))
