@@ -243,7 +243,8 @@ class LogsAndTraces(InspectionCase):
         with mock.patch.dict(os.environ, TRACEPARENT=TRACED["traceparent"]):
             self.assertIn("trace " + TRACE, self.cli(*call))
         for trace in started, TRACE:
-            wait_until("the span", lambda: b"shelves Dust" in self.node.request("GET", "/trace/" + trace).body)
+            wait_until("the span",
+                       lambda: b"shelves Dust" in self.node.request("GET", "/trace/" + trace).body)
 
 
 class PythonClient(InspectionCase):

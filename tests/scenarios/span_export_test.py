@@ -33,4 +33,5 @@ class SpanExportTest(unittest.TestCase):
                     wait_until("the export", lambda: len(collector.requests) >= request_count)
                 wait_until("the recovery", lambda: "/v1/traces again" in node.log())
                 self.assertEqual(node.log().count("it responds with the status 404"), 1)
-                self.assertRegex(node.ok("GET", "/metrics").body, b"\nquorate_trace_dropped_spans_total [1-9]")
+                metrics = node.ok("GET", "/metrics").body
+                self.assertRegex(metrics, b"\nquorate_trace_dropped_spans_total [1-9]")
