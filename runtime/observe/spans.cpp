@@ -51,7 +51,7 @@ std::int64_t wall(time_point at, std::chrono::nanoseconds ahead) {
   return (at + ahead).count();
 }
 
-/// The export is written as text, since a tree of JSON values costs more than the rest of a traced command.
+/// The export is written as text, which saves the many allocations of a tree of JSON values for each span.
 void append_string(std::string& out, std::string_view text) {
   if (std::ranges::all_of(text, [](char c) { return c >= ' ' && c <= '~' && c != '"' && c != '\\'; }))
     out.append(1, '"').append(text) += '"';
