@@ -2,13 +2,11 @@
 """Entities, the log of handlers and traces on real nodes. The program is actor_node/inspection.hpp."""
 import contextlib
 import json
-import os
 import re
 import shutil
 import sys
 import unittest
 import urllib.parse
-from unittest import mock
 
 from cluster import BUILD, ROOT, TIMEOUT_SECONDS, Cluster, wait_until
 from openapi_contract import DOCUMENT, read_checked, route_of
@@ -40,8 +38,8 @@ class InspectionCase(unittest.TestCase):
             self.assertEqual(response.status, status, response.status == status or response.read())
             return read_checked(DOCUMENT["paths"][route_of(target)][method.lower()], response)
 
-    def cli(self, *arguments, code=0):
-        result = self.cluster.cli("--timeout=60s", *arguments)
+    def cli(self, *arguments, code=0, **environment):
+        result = self.cluster.cli("--timeout=60s", *arguments, **environment)
         self.assertEqual(result.returncode, code, result)
         return (result.stdout + result.stderr).decode()
 
@@ -207,9 +205,12 @@ class LogsAndTraces(InspectionCase):
 
     def test_a_broadcast_continues_its_trace_on_each_node(self):
         self.open(3, keyspaces=())
-        wait_until("the pool", lambda: self.node.request("POST", "/pools/cleaner/Dust", {}).status == 200)
-        responses = self.node.ok("POST", "/pools/cleaner/Dust?broadcast=true", {}, TRACED).json()["nodes"]
-        self.assertEqual({TRACE in one["response"] for one in responses}, {True})
+
+        def responses():
+            result = self.node.request("POST", "/pools/cleaner/Dust?broadcast=true", {}, TRACED).json()
+            found = [one["response"] for one in result.get("nodes", []) if "response" in one]
+            return len(found) == 3 and found
+        self.assertEqual({TRACE in one for one in wait_until("all instances", responses)}, {True})
 
     def test_a_stopped_order_is_traced_to_its_data_corrected_and_retried(self):
         self.open(program=BUILD / "tests/scenarios/actor_node/fragile_checkout",
@@ -240,8 +241,7 @@ class LogsAndTraces(InspectionCase):
         self.open()
         call = ["--trace", "actor", "call", "shelves", "Dust", '{"shelf":"a"}']
         started = re.search("trace ([0-9a-f]{32})", self.cli(*call))[1]
-        with mock.patch.dict(os.environ, TRACEPARENT=TRACED["traceparent"]):
-            self.assertIn("trace " + TRACE, self.cli(*call))
+        self.assertIn("trace " + TRACE, self.cli(*call, TRACEPARENT=TRACED["traceparent"]))
         for trace in started, TRACE:
             wait_until("the span",
                        lambda: b"shelves Dust" in self.node.request("GET", "/trace/" + trace).body)
