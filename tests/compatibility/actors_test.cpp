@@ -241,4 +241,28 @@ TEST_CASE("replicated actors and their effects write what the last release wrote
   });
 }
 
+TEST_CASE("a repair's field 60 is opaque to all but a correction, as it was to the last release") {
+  using effect_wire::Repair;
+  for (const auto level : {recorded_level, recorded_level + 1}) {
+    transcript run;
+    actors_group::setup setup;
+    setup.level = level;
+    actors_group group{setup, run};
+    const auto send = [&](Repair::Action action) {
+      effect_wire::Request request;
+      request.mutable_repair()->set_action(action);
+      request.mutable_repair()->mutable_of()->set_actor("office");
+      request.mutable_repair()->mutable_of()->set_key("a");
+      // A second occurrence of the repair is merged into the first. Its field 60 is not a valid message.
+      auto made = group.from_client(
+          std::string{encode_effects_request(request).view()} + "\x32\x04\xe2\x03\x01\xff", {});
+      made.time_ms = 1'000;
+      return group.apply({made}).front().code;
+    };
+    CHECK(send(Repair::PAUSE) == errc::ok);
+    CHECK(read_effects_head(group.rows()).paused());
+    CHECK(send(Repair::CORRECT) == (level == recorded_level ? errc::ok : errc::invalid_command));
+  }
+}
+
 }  // namespace quorate::testing

@@ -239,10 +239,12 @@ std::optional<std::string> actor_host::user_query_type(std::string_view request)
 }
 
 bool actor_host::frees_space(const command_view& command) const {
-  if (const auto request = parse_effects_request(command.body))
+  if (const auto request = parse_effects_request(command.body)) {
+    if (effect_wire::EntityRow row; request->repair().action() == effect_wire::Repair::CORRECT)
+      return row.ParseFromString(request->repair().row()) && !row.has_value();
     return request->has_consume() ||
-           (request->has_repair() && request->repair().action() != effect_wire::Repair::RETRY &&
-            !request->repair().row().has_value());
+           (request->has_repair() && request->repair().action() != effect_wire::Repair::RETRY);
+  }
   const auto envelope = parse_envelope(command.body);
   const auto* handler = envelope ? find_handler(*envelope) : nullptr;
   try {

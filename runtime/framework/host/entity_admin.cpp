@@ -107,7 +107,9 @@ machine_answer show_entity(std::string_view query, const store_view& rows, const
 machine_answer correct_entity(const effect_wire::Repair& request, machine_state& rows,
                               const group_location& at) {
   const auto& entity = request.of();
-  const auto& row = request.row();
+  effect_wire::EntityRow row;
+  if (!row.ParseFromString(request.row()))
+    return malformed_envelope();
   if (auto refusal = refuse_entity(rows, entity, at))
     return std::move(*refusal);
   if (actor_features::version_for_actors(rows, entity.actor(), workflow_messages::wake) != 0)

@@ -121,8 +121,9 @@ std::optional<std::string> read_stored_field(const nlohmann::json& body, const s
   }
 }
 
-/// Throws std::invalid_argument with a sentence.
-void read_correction(const nlohmann::json& body, const replicated_actor& actor, effect_wire::Repair& repair) {
+/// Sets the row and its version in `repair`, and returns the row. Throws std::invalid_argument with a sentence.
+effect_wire::EntityRow read_correction(const nlohmann::json& body, const replicated_actor& actor,
+                                       effect_wire::Repair& repair) {
   const auto text = [&](const char* name) {
     return body.contains(name) && body[name].is_string() ? std::optional{body[name].get<std::string>()}
                                                          : std::nullopt;
@@ -140,7 +141,7 @@ void read_correction(const nlohmann::json& body, const replicated_actor& actor, 
              .contains(field))
       throw std::invalid_argument{"Unknown field " + in_quotes(field) + "."};
   repair.set_version(byte_reader{version}.little<std::uint64_t>());
-  auto& row = *repair.mutable_row();
+  effect_wire::EntityRow row;
   row.set_name(*name);
   const auto* declared =
       find_stored(actor.stored, *name, body.contains("entry") || body.contains("entry_base64"));
@@ -153,6 +154,8 @@ void read_correction(const nlohmann::json& body, const replicated_actor& actor, 
                                 in_quotes(*name) + "."};
   if (row.has_value() == (body.contains("erase") && body["erase"] == true))
     throw std::invalid_argument{R"(The body needs either a "value" or "erase":true.)"};
+  repair.set_row(row.SerializeAsString());
+  return row;
 }
 
 }  // namespace
@@ -195,8 +198,9 @@ page_result put_entity_row(const page_request& asked, const edge_backend& node) 
   const auto body = parse_json_body(asked.body);
   if (body.is_discarded())
     return body_error_answer(json_fault_of(asked.body));
+  effect_wire::EntityRow row;
   try {
-    read_correction(body, *find_actor(hosted_actors(node), asked.name), repair);
+    row = read_correction(body, *find_actor(hosted_actors(node), asked.name), repair);
   } catch (const std::invalid_argument& e) {
     return error_answer(http_error::wrong_field, e.what());
   }
@@ -205,7 +209,7 @@ page_result put_entity_row(const page_request& asked, const edge_backend& node) 
   write.request.body = encode_effects_request(request);
   if (write.request.key.size() + write.request.body.size() > limits::command_bytes_max)
     return too_large_answer("encoded value", "command_bytes_max", limits::command_bytes_max);
-  const auto version = repair.row().has_value() ? row_version(repair.row().value()) : 0;
+  const auto version = row.has_value() ? row_version(row.value()) : 0;
   write.answer = [version](std::string_view response) {
     // A shard below the level takes it for an unknown repair.
     if (effect_wire::Repaired done; !done.ParseFromString(std::string{response}) || done.count() == 0)
