@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "actors/wording.hpp"
 
+#include "actors/utf8_prefix.hpp"
+
 #include <algorithm>
 
 namespace quorate {
@@ -37,12 +39,7 @@ std::string printable(std::string_view text) {
 }
 
 std::string shortened(std::string_view text) {
-  const auto cut = text.size() > quoted_bytes_max;
-  auto end = std::min(text.size(), quoted_bytes_max);
-  // Not within a UTF-8 sequence.
-  while (cut && end > 0 && (static_cast<unsigned char>(text[end]) & 0xc0) == 0x80)
-    --end;
-  return printable(text.substr(0, end)) + (cut ? "..." : "");
+  return printable(utf8_prefix(text, quoted_bytes_max)) + (text.size() > quoted_bytes_max ? "..." : "");
 }
 
 std::string quoted(std::string_view text) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/edges/http/json_text.hpp"
 
+#include "actors/utf8_prefix.hpp"
 #include "runtime/encoding/utf8.hpp"
 
 #include <array>
@@ -82,12 +83,8 @@ void append_number(std::string& out, std::uint64_t value) {
 }
 
 std::string in_quotes(std::string_view text) {
-  if (text.size() <= shown_bytes_max)
-    return "\"" + std::string{text} + "\"";
-  auto cut = shown_bytes_max;
-  while (cut > 0 && (byte_at(text, cut) & 0xc0) == 0x80)
-    --cut;
-  return "\"" + std::string{text.substr(0, cut)} + "...\"";
+  return "\"" + std::string{utf8_prefix(text, shown_bytes_max)} +
+         (text.size() > shown_bytes_max ? "...\"" : "\"");
 }
 
 }  // namespace quorate

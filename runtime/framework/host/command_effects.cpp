@@ -3,6 +3,7 @@
 
 #include "actors/hash.hpp"
 #include "actors/limits.hpp"
+#include "actors/utf8_prefix.hpp"
 #include "actors/wording.hpp"
 #include "runtime/framework/effects/event_table.hpp"
 #include "runtime/framework/effects/singleton_leases.hpp"
@@ -28,11 +29,8 @@ caller_info client_named(std::string_view name) {
 }
 
 std::string handler_log_line(const handler_call& by, std::string_view link, std::string_view text) {
-  auto end = std::min(text.size(), limits::log_line_bytes_max);
-  // The cut does not divide a UTF-8 sequence.
-  while (end > 0 && end < text.size() && (static_cast<unsigned char>(text[end]) & 0xc0U) == 0x80)
-    --end;
-  return describe_entity(by.actor, by.key, link) + ": " + printable(text.substr(0, end));
+  return describe_entity(by.actor, by.key, link) + ": " +
+         printable(utf8_prefix(text, limits::log_line_bytes_max));
 }
 
 /// Returns a letter from the target of `question` to its sender, without its type and body.
