@@ -78,11 +78,8 @@ void request_tracer::log_export_state() {
 bool request_tracer::may_log_slow_request() {
   log_omitted();
   const auto now = setup_.now();
-  const auto paid_at = std::max(lines_paid_at_, now) + std::chrono::seconds{1};
-  const auto may_log = paid_at - now <= std::chrono::seconds{slow_lines_per_second};
-  if (may_log)
-    lines_paid_at_ = paid_at;
-  else if (omitted_++ == 0)
+  const auto may_log = slow_lines_.try_take(now);
+  if (!may_log && omitted_++ == 0)
     omitted_since_ = now;
   return may_log;
 }

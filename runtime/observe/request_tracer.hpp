@@ -2,6 +2,7 @@
 // Turns reports of slow or traced requests into spans and log lines.
 #pragma once
 
+#include "actors/token_bucket.hpp"
 #include "runtime/observe/span_export.hpp"
 #include "runtime/observe/stage_board.hpp"
 
@@ -65,7 +66,7 @@ private:
   std::unique_ptr<span_export> collector_;
   bool is_export_logged_as_failing_ = false;
   time_point export_logged_until_{};
-  time_point lines_paid_at_{};  ///< each line moves it a second further into the future
+  detail::token_bucket slow_lines_{std::chrono::seconds{1}, std::chrono::seconds{slow_lines_per_second}};
   time_point omitted_since_{};
   std::uint64_t omitted_ = 0;
   std::vector<std::pair<traced_batch, time_point>> awaited_votes_;  ///< with their deadlines

@@ -38,13 +38,10 @@ void handler_outlet::write(const handler_notes& notes) const {
 }
 
 std::optional<std::string> log_line_budget::admit(const std::string& line, time_point now) {
-  const auto paid_at =
-      std::max(paid_at_, now) + duration{std::chrono::seconds{1}} / limits::log_lines_per_second;
-  if (paid_at - now > std::chrono::seconds{10}) {
+  if (!lines_.try_take(now)) {
     ++omitted_;
     return std::nullopt;
   }
-  paid_at_ = paid_at;
   const auto omitted = std::exchange(omitted_, 0);
   return omitted == 0 ? line : line + " (after " + std::to_string(omitted) + " omitted lines of handlers)";
 }

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "actors/ids.hpp"
+#include "actors/token_bucket.hpp"
 
 #include <atomic>
 #include <functional>
@@ -65,7 +66,8 @@ public:
   [[nodiscard]] std::optional<std::string> admit(const std::string& line, time_point now);
 
 private:
-  time_point paid_at_{};  ///< each line moves it further into the future
+  detail::token_bucket lines_{duration{std::chrono::seconds{1}} / limits::log_lines_per_second,
+                              std::chrono::seconds{10}};
   std::uint64_t omitted_ = 0;
 };
 
