@@ -60,7 +60,9 @@ class LargeStore:
                 self.versus("first page of 500, ms", ours.page.p50_ms, theirs.page.p50_ms, 1, at_most=0.1),
                 self.versus("count, ms", ours.count.p50_ms, theirs.count.p50_ms, 1, at_most=0.1),
                 self.versus("peak MiB", ours.gets.peak_mib, theirs.gets.peak_mib, at_most=0.5)]
-        self.report.table("large", [f"{self.size(2_000_000):,} keys", QUORATE, ETCD, "ratio"], rows)
+        # Quorate's own figures are in the next table.
+        self.report.table("large", [f"{self.size(2_000_000):,} keys", ETCD, f"{QUORATE} / {ETCD}"],
+                          [[title, other, ratio] for title, _, other, ratio in rows])
         self.report.table("keys", ["keys", "puts /s", "ratio", "p99 ms", "gets /s", "ratio", "first page ms",
                                    "fill: bytes written per byte", "busiest thread: puts", "gets",
                                    "peak MiB"],
