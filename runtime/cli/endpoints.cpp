@@ -4,6 +4,8 @@
 #include "runtime/encoding/hex.hpp"
 #include "runtime/http_client/built_in_endpoints.hpp"
 
+#include <nlohmann/json.hpp>
+
 #include <poll.h>
 
 #include <algorithm>
@@ -51,11 +53,13 @@ bool covers_earlier_attempts(const request& sent, unsigned status) {
 }
 
 std::string summary_of(const http_client::response& r) {
-  constexpr std::string_view field = R"("message":")";
-  const auto begin = r.body.find(field);
-  if (begin == std::string::npos || !r.body.ends_with("\"}"))
-    return "HTTP status " + std::to_string(r.status);
-  return r.body.substr(begin + field.size(), r.body.size() - begin - field.size() - 2);
+  // A successful response may be large.
+  if (r.status >= 400) {
+    const auto body = nlohmann::json::parse(r.body, nullptr, false);
+    if (const auto message = body.find("message"); message != body.end() && message->is_string())
+      return message->get<std::string>();
+  }
+  return "HTTP status " + std::to_string(r.status);
 }
 
 /// A node before version 0.5 refuses the count that follows a shard's number. It has no split keyspaces, so this
@@ -122,6 +126,14 @@ public:
       add(error.message);
     if (error.cause == http_client::error::kind::tls || error.cause == http_client::error::kind::protocol)
       permanent_.insert(owner_.current_);
+  }
+  /// Removes each node's promise that the request will not be executed, which holds for one attempt only.
+  void omit_promises() {
+    constexpr std::string_view promise = "will not be executed";
+    for (auto& [node, reason] : reasons_)
+      if (const auto at = reason.find(promise); at != std::string::npos)
+        if (const auto begin = reason.rfind("; ", at); begin != std::string::npos)
+          reason.erase(begin, at + promise.size() - begin);
   }
   [[nodiscard]] bool all_permanent() const { return permanent_.size() == owner_.size(); }
 
@@ -264,6 +276,8 @@ reply endpoints::download(const request& what, const http_client::body_sink& sin
     if (steady_clock::now() >= last_start && (!what.long_answer || attempts >= nodes_.size()))
       break;
   }
+  if (outcome_unknown)
+    failed.omit_promises();
   const auto reasons = failed.text(steady_clock::now() >= last_start);
   if (outcome_unknown)
     throw unanswered{reasons + "; the request may have been executed"};

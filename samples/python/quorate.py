@@ -663,6 +663,8 @@ class Cluster(_Store):
             time.sleep(0.02)
         details = "; ".join(f"{node}: {reason}" for node, reason in reasons.items())
         if in_doubt:
+            # A node's promise holds for one attempt only.
+            details = re.sub(r"; [^;:]*will not be executed", "", details)
             raise UnknownOutcome(f"the request may have been executed, or may be later; {details}")
         raise Unreachable(f"no node served the request; {details}")
 

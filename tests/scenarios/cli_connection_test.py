@@ -202,6 +202,14 @@ class WithScriptedServer(Case):
             self.assert_ends(at(address, "--timeout=200", "put", "k", "v"), 1, "refused")
             self.assert_ends(at(address, "--timeout=200", "lock", "k", "--", "true"), 1, "not acquired")
 
+    @timed
+    def test_an_unknown_outcome_omits_a_later_attempt_s_promise(self):
+        message = 'keyspace "a" has no majority; the request was not and will not be executed (wait)\x1b'
+        refusal = response(503, {"status": "error", "error": "no_quorum", "message": message})
+        with scripted_server(b"", refusal) as (address, _):
+            self.assert_ends(at(address, "--timeout=2s", "put", "k", "v"), 4,
+                             'keyspace "a" has no majority (wait)\\x1b; the request may have been executed')
+
     def test_a_watch_resumes_without_a_gap_or_a_repetition(self):
         def event(revision, keys, **more):
             data = {"revision": revision, "events": [{"type": "delete", "key": key} for key in keys], **more}

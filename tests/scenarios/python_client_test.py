@@ -41,6 +41,12 @@ class OutcomeTest(unittest.TestCase):
             with self.subTest(first=first, then=then), ScriptedServer(first, then) as server:
                 self.assertRaises(quorate.UnknownOutcome, quorate.Cluster(server.address).put, "k", b"v")
 
+    def test_an_unknown_outcome_omits_a_later_attempt_s_promise(self):
+        full = {"error": "disk_full", "message": "no space; the command was not and will not be executed"}
+        with ScriptedServer(DISCONNECT, (507, json.dumps(full))) as server:
+            with self.assertRaisesRegex(quorate.UnknownOutcome, "may have been executed.*: no space$"):
+                quorate.Cluster(server.address).put("k", b"v")
+
     def test_a_definite_result_is_reported_as_such(self):
         for responses, expected in [
                 ([error(503, "no_quorum"), error(403, "forbidden")], 403),
