@@ -29,8 +29,8 @@ struct remote_options {
   /// A file with an access token, used with the CA of either of the above. Default: QUORATE_TOKEN_FILE.
   std::string token_file = {};
   handle_options handles = {};
-  /// Called when a subscription starts to wait out an outage, on any thread. It must not block or throw. By
-  /// default the message goes to stderr.
+  /// Called when a subscription or a worker starts to wait out an outage, on any thread. It must not block or throw.
+  /// By default the message goes to stderr.
   std::function<void(const std::string&)> on_warning = {};
 };
 

@@ -71,6 +71,9 @@ public:
     done({.shards = 1});
   }  // NOLINTEND(performance-unnecessary-value-param)
 
+  /// Passes a message to the owner's `on_warning`, unless the connection is closed. By default it is dropped.
+  virtual void post_warning(const std::string& /*message*/) {}
+
   /// Completes all open requests and streams, and all later ones, with `unknown_outcome` or `shutting_down`.
   /// It may wait for the backend's own threads, so it must not be called from a callback.
   virtual void close() = 0;

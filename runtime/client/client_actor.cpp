@@ -288,13 +288,17 @@ private:
       list.clear();
       std::vector<client_inbox::stream_request> streams;
       decltype(inbox_->descriptions_wanted) wanted;
+      std::vector<std::string> warnings;
       {
         const std::lock_guard lock{inbox_->mutex};
         list.swap(inbox_->requests);
         streams.swap(inbox_->stream_requests);
         wanted.swap(inbox_->descriptions_wanted);
+        warnings.swap(inbox_->warnings);
         closed = inbox_->closed;
       }
+      for (const auto& message : warnings)
+        setup_.warn(message);
       // A callback may have submitted more.
       if (list.empty() && streams.empty() && wanted.empty())
         break;

@@ -36,6 +36,7 @@ struct client_inbox {
   std::map<token, std::shared_ptr<stream_receiver>> receivers;
   std::vector<std::pair<std::string, std::function<void(const keyspace_description&)>>> descriptions_wanted;
   std::map<std::string, keyspace_description, std::less<>> keyspaces;  ///< as last fetched
+  std::vector<std::string> warnings;
   std::size_t open_queries = 0;
   std::uint64_t streams_begun = 0;
   bool closed = false;

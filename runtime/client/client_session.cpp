@@ -154,6 +154,14 @@ void client_session::describe(const std::string& keyspace,
   done(result);
 }
 
+void client_session::post_warning(const std::string& message) {
+  const std::lock_guard lock{inbox_->mutex};
+  if (inbox_->closed)
+    return;
+  inbox_->warnings.push_back(message);
+  wake();
+}
+
 void client_session::acknowledge(std::uint64_t stream, std::size_t bytes) {
   const std::lock_guard lock{inbox_->mutex};
   if (inbox_->closed)

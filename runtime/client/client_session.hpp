@@ -32,6 +32,7 @@ public:
   void unfollow(std::uint64_t stream) override;
   /// See keyspace_client::describe.
   void describe(const std::string& keyspace, std::function<void(const keyspace_description&)> done) override;
+  void post_warning(const std::string& message) override;
 
   /// No node was ever reached, and the reason is known for each.
   [[nodiscard]] bool never_reached() const { return inbox_->never_reached; }

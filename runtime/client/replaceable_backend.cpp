@@ -75,6 +75,11 @@ void replaceable_backend::describe(const std::string& keyspace,
   done({errc::shutting_down, std::string{to.why.view()}});
 }
 
+void replaceable_backend::post_warning(const std::string& message) {
+  if (const auto to = current(); to.connection)
+    to.connection->post_warning(message);
+}
+
 void replaceable_backend::acknowledge(std::uint64_t stream, std::size_t bytes) {
   if (const auto to = current(); to.connection && stream > to.stream_base)
     to.connection->acknowledge(stream - to.stream_base, bytes);

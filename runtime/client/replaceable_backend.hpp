@@ -26,6 +26,7 @@ public:
   void acknowledge(std::uint64_t stream, std::size_t bytes) override;
   void unfollow(std::uint64_t stream) override;
   void describe(const std::string& keyspace, std::function<void(const keyspace_description&)> done) override;
+  void post_warning(const std::string& message) override;
   void close() override;
 
 private:

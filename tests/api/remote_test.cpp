@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
+#include "tests/api/effects_bank.hpp"
 #include "tests/api/journal.hpp"
 #include "tests/built_files.hpp"
 #include "tests/harness/process/certificates.hpp"
@@ -78,6 +79,28 @@ TEST_CASE("remote handles use TLS and tokens, and keep order and subscriptions w
   }
   CHECK(value_of(admin.call(admin.kv(), kv_get{"jobs/1"})).item.value_or(kv_item{}).version == written);
   CHECK(!value_of(admin.call(admin.kv(), kv_get{"secret"})).item);
+}
+
+TEST_CASE("a worker with certificates for a cluster without TLS says why it cannot start") {
+  const testing::certificates certs{testing::cli_program()};
+  REQUIRE(certs.made());
+  testing::process_cluster nodes{{.nodes = 1}};
+  REQUIRE_MESSAGE(nodes.start(), nodes.report());
+  caf::actor_system_config config;
+  caf::actor_system system{config.set("caf.scheduler.policy", "sharing")};
+  const caf::scoped_actor worker{system};
+  const auto to_worker = [&](const std::string& warning) { caf::anon_send(caf::actor{worker}, warning); };
+  remote_cluster cluster{system,
+                         {.nodes = "127.0.0.1:" + std::to_string(nodes.peer_port(1)),
+                          .cluster = "processes",
+                          .identity = certs.file("admin"),
+                          .on_warning = to_worker}};
+  cluster.consume_async<effects::bank, effects::Credit>("bank", "audit", caf::actor{worker});
+  std::string said;
+  worker->receive([&](const std::string& warning) { said = warning; }, caf::after(60s) >> [] {});
+  CAPTURE(said);
+  CHECK(said.starts_with("the worker \"audit\" cannot start yet"));
+  CHECK(said.find("TLS") != std::string::npos);
 }
 
 }  // namespace api_test::remote

@@ -283,4 +283,76 @@ TEST_CASE("a worker keeps its progress and order when its keyspace doubles durin
   }
 }
 
+/// Fails the requests of one step of a worker's start while `is_down`.
+struct late_cluster final : backend {
+  enum class step : std::uint8_t { lookup, query, claim };
+
+  late_cluster(const test_cluster& time, step failing) : leases(time, 2), failing_step(failing) {}
+
+  [[nodiscard]] bool fails(step now) const { return is_down && now == failing_step; }
+  void describe(const std::string&, std::function<void(const keyspace_description&)> done) override {
+    done(fails(step::lookup) ? keyspace_description{errc::no_quorum, "no majority"}
+                             : keyspace_description{.shards = 2});
+  }
+  void submit(std::vector<request> requests) override {
+    for (const auto& one : requests)
+      if (fails(one.is_query ? step::query : step::claim))
+        one.done({errc::no_quorum, payload{"no majority"}});
+      else if (one.is_query)
+        one.done({errc::ok, {}});
+      else
+        leases.submit({one});
+  }
+  std::uint64_t follow(service_id, std::uint64_t, follower) override { return 0; }
+  std::uint64_t follow_shard(const shard_selector&, service_id, std::uint64_t, follower) override {
+    return ++streams;
+  }
+  void acknowledge(std::uint64_t, std::size_t) override {}
+  void unfollow(std::uint64_t) override {}
+  void post_warning(const std::string& message) override { warnings.push_back(message); }
+  void close() override { leases.close(); }
+
+  lease_counter leases;
+  step failing_step;
+  bool is_down = true;
+  std::uint64_t streams = 0;
+  std::vector<std::string> warnings;
+};
+
+TEST_CASE("a worker that cannot start says why once, and starts when the cluster serves") {
+  using step = late_cluster::step;
+  for (const auto failing : {step::lookup, step::query, step::claim})
+    for (const auto outage : {5s, 60s}) {
+      CAPTURE(static_cast<int>(failing));
+      CAPTURE(outage.count());
+      branch b{{.nodes = 1, .shards = 1}};
+      const auto connection = std::make_shared<late_cluster>(b.cluster, failing);
+      event_reader_setup setup;
+      setup.connection = connection;
+      setup.actor = "bank";
+      setup.types = {"Credit"};
+      setup.consumer = "jobs";
+      setup.holder = 1;
+      setup.keyspace_to_find = "accounts";
+      setup.receiver =
+          b.cluster.system().spawn([]() -> caf::behavior { return {[](const subscription_ended&) {}}; });
+      setup.make_end = [](caf::actor_id, const failure&) { return caf::make_message(subscription_ended{}); };
+      static_cast<void>(spawn_event_reader(b.cluster.system(), setup));
+      b.cluster.run_for(outage);
+      CHECK(connection->streams == 0);
+      connection->is_down = false;
+      b.cluster.run_for(2s);
+      CHECK(connection->streams == 2);
+      // Reporting a later outage is left to the streams.
+      connection->is_down = true;
+      b.cluster.run_for(60s);
+      const std::vector<std::string> expected(
+          outage == 60s ? 1 : 0, "the worker \"jobs\" cannot start yet and keeps trying: no majority");
+      CHECK(connection->warnings == expected);
+      connection->close();
+      caf::anon_send_exit(setup.receiver, caf::exit_reason::kill);
+      b.cluster.run_for(1s);
+    }
+}
+
 }  // namespace api_test::effects::waiting_workers

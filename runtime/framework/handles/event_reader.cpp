@@ -34,6 +34,8 @@ public:
   caf::behavior make_behavior() override {
     monitor(setup_.receiver);
     set_down_handler([this](caf::down_msg&) { quit(); });
+    if (is_consumer())
+      warn_from_ = clock().now() + start_warning_after;
     if (setup_.refusal)
       end(*setup_.refusal);
     else if (setup_.keyspace_to_find)
@@ -69,6 +71,8 @@ private:
   using intent = worker_leases::intent;
 
   static constexpr duration failure_pause = std::chrono::milliseconds{500};
+  /// A worker that starts together with its cluster should not warn.
+  static constexpr duration start_warning_after = std::chrono::seconds{10};
   /// How long a drained worker waits for a shard to confirm its release.
   static constexpr duration release_time_max = std::chrono::milliseconds{300};
 
@@ -144,7 +148,17 @@ private:
   void search_failed(const failure& why, std::uint32_t attempt) {
     if (is_lasting(why.code) || why.code == errc::no_such_keyspace || why.code == errc::not_spoken)
       return end(why);
+    warn_if_start_is_late(why.message);
     search_again(attempt);
+  }
+
+  /// Warns once. After the start, the streams report an outage.
+  void warn_if_start_is_late(std::string_view why) {
+    if (clock().now() < warn_from_)
+      return;
+    warn_from_ = instant::max();
+    setup_.connection->post_warning("the worker " + quorate::quoted(setup_.consumer) +
+                                    " cannot start yet and keeps trying: " + std::string{why});
   }
 
   void search_again(std::uint32_t attempt) {
@@ -347,6 +361,8 @@ private:
     one.claiming = false;
     effect_wire::Grant grant;
     if (response.code != errc::ok || !grant.ParseFromString(std::string{response.body.view()})) {
+      if (one.round == 0 && divided_.empty())
+        warn_if_start_is_late(response.body.view());
       one.claim_at = one.retry_claim_at = clock().now() + failure_pause;
       return serve(one);
     }
@@ -478,6 +494,7 @@ private:
   std::uint64_t start_after_max_ = UINT64_MAX;
   std::optional<std::uint32_t> shard_of_command_;  ///< of a wait, as its command has reported it
   caf::disposable search_alarm_;
+  instant warn_from_ = instant::max();
   drain_stage drain_ = drain_stage::none;
   caf::disposable drain_alarm_;
   actor_inbox<std::function<void()>> tasks_;  ///< from the connection's threads
