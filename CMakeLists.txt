@@ -1,23 +1,25 @@
 # SPDX-License-Identifier: BSD-3-Clause
-# conda-forge's Boost headers have no CMake files, so they need CMake's own module.
-set(CMAKE_POLICY_DEFAULT_CMP0167 OLD)
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(quorate VERSION 0.6.0 LANGUAGES CXX)
+include(cmake/require_compiler.cmake)
 
 option(QUORATE_TESTS "Build the tests, the benchmarks and the samples" ${PROJECT_IS_TOP_LEVEL})
 option(QUORATE_INSTALL "Generate install rules" ${PROJECT_IS_TOP_LEVEL})
 # Other compilers have other warnings, which must not stop a user's build.
 set(quorate_werror_default OFF)
-if("${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}" MATCHES "^(GNU 12|Clang 14)\\.")
+if("${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}" MATCHES "^GNU 16\\.")
   set(quorate_werror_default ${PROJECT_IS_TOP_LEVEL})
 endif()
 option(QUORATE_WERROR "Treat compiler warnings as errors" ${quorate_werror_default})
 
 option(QUORATE_FUZZ "Build nothing but the targets for libFuzzer; needs clang: see tests/fuzz/run.sh" OFF)
 
-set(CMAKE_CXX_STANDARD 20)
+# Installed headers must also compile as C++20: see quorate_set_usage.
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+# There are no modules. Scanning for them would preprocess every source twice, and keep it out of unity builds.
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 
 if(PROJECT_IS_TOP_LEVEL)
   if(NOT CMAKE_BUILD_TYPE)
@@ -74,10 +76,7 @@ add_compile_options(-Wall -Wextra -Wconversion)
 if(QUORATE_WERROR)
   add_compile_options(-Werror)
 endif()
-if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
-  # GCC 12 sees overlapping copies in plain std::string concatenation (GCC bug 105651).
-  add_compile_options(-Wno-restrict)
-elseif(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # It assumes that a returned reference points into any temporary argument, such as the key of a lookup.
   add_compile_options(-Wno-dangling-reference)
 else()

@@ -5,22 +5,22 @@ channels:
   - nodefaults
 dependencies:
   # Tools
-  - gxx>=12
+  - gxx>=16
   - binutils
-  - cmake>=3.25
+  - cmake>=4.4
   - ninja
   - make
   - ccache
   - pkg-config
   - curl
-  - nodejs
+  - nodejs>=26
   - python>=3.11
   - procps-ng
   # Libraries
   - benchmark
   - cli11
   - doctest
-  - libboost-headers
+  - libboost-devel
   - libnghttp2
   - libprotobuf
   - libsodium

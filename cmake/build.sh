@@ -7,10 +7,10 @@ build=${1:?usage: cmake/build.sh BUILD_DIR TARGET...}
 shift
 log=$build/build.log
 
-# A compiler may need 1.7 GB. In a container, /proc/meminfo describes the host.
+# A compiler may need 3 GB. In a container, /proc/meminfo describes the host.
 memory=$(($(awk '$1 == "MemAvailable:" { print $2 }' /proc/meminfo) * 1024))
 limit=$(grep -sx '[0-9]*' /sys/fs/cgroup/memory.max) || limit=$memory
-fit=$(((limit < memory ? limit : memory) / ${QUORATE_COMPILER_BYTES:-1700000000}))
+fit=$(((limit < memory ? limit : memory) / ${QUORATE_COMPILER_BYTES:-3000000000}))
 cores=$(nproc)
 jobs=${CMAKE_BUILD_PARALLEL_LEVEL:-$((fit < 1 ? 1 : fit < cores ? fit : cores))}
 

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # Settings that shorten the build without slowing a node's request path.
 
-# GCC spends about a sixth of its time collecting garbage in its default heap. This heap size keeps a compiler under 1.7 GB.
+# GCC spends about a sixth of its time collecting garbage in its default heap. This heap size keeps a compiler under 3 GB.
 add_compile_options($<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=524288>)
 
 if(PROJECT_IS_TOP_LEVEL)

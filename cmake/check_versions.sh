@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# Usage: check_versions.sh COMPILER
+# Usage: check_versions.sh COMPILER [TEST_TOOLS]
 # Prints a line for each main tool or library that is missing or too old. Libraries are also searched in CMAKE_PREFIX_PATH.
 set -euo pipefail
 cxx=$1
@@ -31,11 +31,12 @@ version_in() {
 
 clang=$(version_in stddef.h __clang_major__ __clang_minor__)
 if [[ -n $clang ]]; then
-  require Clang 14 "$clang"
+  require Clang 22 "$clang"
 else
-  require GCC 11 "$("$cxx" -dumpfullversion -dumpversion)"
+  require GCC 16 "$("$cxx" -dumpfullversion -dumpversion)"
 fi
-require CMake 3.25 "$(cmake --version 2>/dev/null | awk 'NR == 1 { print $3 }')"
+require CMake 4.4 "$(cmake --version 2>/dev/null | awk 'NR == 1 { print $3 }')"
+[[ ! ${2:-} =~ ci|full|lint ]] || require Node.js 26 "$(node --print process.versions.node 2>/dev/null)"
 require Protobuf 3.21 "$(version_in google/protobuf/stubs/common.h GOOGLE_PROTOBUF_VERSION/1000000 GOOGLE_PROTOBUF_VERSION/1000%1000)"
 require RocksDB 7.8 "$(version_in rocksdb/version.h ROCKSDB_MAJOR ROCKSDB_MINOR)"
 require Boost 1.74 "$(version_in boost/version.hpp BOOST_VERSION/100000 BOOST_VERSION/100%1000)"

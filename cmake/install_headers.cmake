@@ -2,7 +2,7 @@
 # Run by cmake --install. Installs the headers with their includes of each other rewritten to relative paths. The compiler
 # looks next to the including file first, so a program's own "actors/errors.hpp" cannot take the place of ours.
 # Variables: quorate_source_dir, quorate_binary_dir, quorate_header_folders.
-cmake_policy(VERSION 3.25)
+cmake_policy(VERSION 4.4)
 set(staging "${quorate_binary_dir}/installed_headers")
 file(LOCK "${staging}.lock")
 list(JOIN quorate_header_folders "|" folders)

@@ -172,7 +172,7 @@ build() {
   keep_warnings "$folder"
   configure "$folder"
   # Instrumentation makes a compiler need more memory than usual.
-  LC_ALL=C QUORATE_COMPILER_BYTES=2500000000 "$root/cmake/build.sh" "$@"
+  LC_ALL=C QUORATE_COMPILER_BYTES=4000000000 "$root/cmake/build.sh" "$@"
   keep_warnings "$folder"
   if [[ -s $folder/warnings.log ]]; then
     echo "The compiler has warned; the details are in $folder/warnings.log:"

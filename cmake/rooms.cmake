@@ -54,6 +54,7 @@ set(also_in_runtime_storage actors_shell)
 option(QUORATE_PORTABLE_STATE "Compile Quorate and its users so that Arm computes the same state as x86" ON)
 
 # quorate_set_usage(<target> <scope>): the language standard and include paths of Quorate's headers.
+# Programs written against a release may be C++20, so the headers ask for no more.
 function(quorate_set_usage target scope)
   target_compile_features(${target} ${scope} cxx_std_20)
   quorate_offer_compat_headers(${target})

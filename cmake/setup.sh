@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # Installs what Quorate is built with: Debian packages, CAF 0.18.7 built from source, and the web console's libraries.
+# GCC, CMake and Node.js must be installed already: Debian's are too old.
 #
 #   run:      prefix=$(cmake/setup.sh)         prints CAF's prefix on stdout, all else on stderr
 #   sourced:  . cmake/setup.sh || exit 1       exports QUORATE_CAF_PREFIX and CMAKE_PREFIX_PATH
@@ -56,7 +57,7 @@ here=$(dirname "$0")
 
 # The compression libraries and gflags are what RocksDB's own CMake files ask for.
 packages=(
-  g++ cmake ninja-build make ccache curl procps ca-certificates xz-utils tar dpkg-dev file iproute2 python3
+  libc6-dev ninja-build make ccache curl procps ca-certificates xz-utils tar dpkg-dev file iproute2 python3
   protobuf-compiler libprotobuf-dev libspdlog-dev libfmt-dev doctest-dev nlohmann-json3-dev
   libssl-dev libsodium-dev libbenchmark-dev libcli11-dev prometheus-cpp-dev
   librocksdb-dev libsnappy-dev liblz4-dev libzstd-dev zlib1g-dev libbz2-dev libgflags-dev
@@ -67,7 +68,7 @@ packages=(
 [[ -e /usr/include/boost/version.hpp ]] || packages+=(libboost-dev)
 
 # Clang is needed only for the fuzz targets.
-[[ -z "${QUORATE_CLANG:-}" ]] || packages+=(clang libclang-rt-dev)
+[[ -z "${QUORATE_CLANG:-}" ]] || packages+=(clang-22 libclang-rt-22-dev)
 
 tools=${QUORATE_TEST_TOOLS:-}
 [[ $tools =~ ^(\ |quick|system|ci|full|lint)*$ ]] || tools="full lint"
@@ -76,18 +77,15 @@ if [[ $tools =~ system|ci|full ]]; then
     python3-protobuf)
   command -v "${QUORATE_ETCDCTL:-etcdctl}" >/dev/null || packages+=(etcd-client)
 fi
-if [[ $tools =~ ci|full|lint ]]; then
-  packages+=(git)
-  # Node.js, runc and Chromium often come from other sources, whose packages conflict with Debian's.
-  command -v npm >/dev/null || packages+=(nodejs npm)
-fi
+[[ ! $tools =~ ci|full|lint ]] || packages+=(git)
 if [[ $tools =~ ci|full ]]; then
   packages+=(lld lintian buildah pkg-config)
   command -v systemd-sysusers >/dev/null || packages+=(systemd-standalone-sysusers)
+  # runc and Chromium often come from other sources, whose packages conflict with Debian's.
   PATH=$PATH:/usr/sbin command -v runc >/dev/null || packages+=(runc)
   command -v "${QUORATE_CHROMIUM:-chromium}" chromium-browser google-chrome >/dev/null || packages+=(chromium)
 fi
-[[ ! $tools =~ full ]] || packages+=(valgrind clang-19 qemu-user g++-aarch64-linux-gnu)
+[[ ! $tools =~ full ]] || packages+=(valgrind clang-22 qemu-user g++-aarch64-linux-gnu)
 if [[ $tools =~ lint ]]; then
   packages+=(flake8 mypy shellcheck)
   # Other versions format and lint differently, and later releases lack the first. Unlike older ones, clang-tidy 22 does not
@@ -119,12 +117,12 @@ installed() { [[ "$(dpkg-query -W -f '${db:Status-Status}' "$1" 2>/dev/null)" ==
 requirements() {
   cat <<'TEXT'
 Quorate needs Linux and the following, with development files. Versions are the oldest tested.
-  Tools:      GCC 12, CMake 3.25, Ninja, bash, curl, tar, gzip, flock
+  Tools:      GCC 16, CMake 4.4, Ninja, bash, curl, tar, gzip, flock
   Libraries:  Protobuf 3.21 with protoc, RocksDB 7.8 (shared, with LZ4 and its CMake files), OpenSSL 3.0,
               Boost 1.74 (headers), spdlog 1.10, nlohmann-json 3.11, libsodium 1.0.18, CLI11 2.1,
               prometheus-cpp 1.0, nghttp2 1.52, yaml-cpp 0.7, libxcrypt 4.4, doctest 2.4
-  Optional:   jemalloc (faster nodes), npm (web console), wslay 1.1 (WebSockets on the etcd port), ccache,
-              Python 3.9 (the quick start's workflows)
+  Optional:   jemalloc (faster nodes), Node.js 26 with npm (web console), ccache,
+              wslay 1.1 (WebSockets on the etcd port), Python 3.9 (the quick start's workflows)
   For tests:  Google Benchmark 1.7, Python 3.11, iproute2, procps, etcdctl 3.4
 cmake/setup.sh builds CAF 0.18.7. See docs/operations/installing.md, "Other systems".
 TEXT
@@ -142,10 +140,6 @@ install_packages() {
   for package in "${packages[@]}"; do
     installed "$package" || missing+=("$package")
   done
-  # Node.js is needed only to fetch the console's libraries, which alone is no reason to require sudo.
-  if ((${#missing[@]} || EUID == 0)) && [[ ! -d $console ]] && ! command -v node >/dev/null; then
-    missing+=(nodejs)
-  fi
   ((${#missing[@]})) || return 0
 
   local as_root=()
@@ -167,7 +161,6 @@ install_packages() {
   "${apt[@]}" update </dev/null >"$log" 2>&1 || true
   if ! "${apt[@]}" install --yes --no-install-recommends "${missing[@]}" </dev/null >>"$log" 2>&1; then
     say "apt-get could not install the missing packages: $(grep -m1 '^E:' "$log" || echo 'no reason given')"
-    [[ ${missing[*]} != nodejs ]] || return 0
     requirements >&2
     die_naming_conda "Install these yourself, then run again with QUORATE_SKIP_PACKAGES=1."
   fi
@@ -175,11 +168,11 @@ install_packages() {
 
 check_versions() {
   local problems problem
-  problems=$(bash "$here/check_versions.sh" "$cxx")
+  problems=$(bash "$here/check_versions.sh" "$cxx" "$tools")
   [[ -n $problems ]] || return 0
   while read -r problem; do say "$problem"; done <<<"$problems"
   [[ -n "${QUORATE_SKIP_PACKAGES:-}" ]] ||
-    die_naming_conda "Install these and add their prefix to CMAKE_PREFIX_PATH, or set QUORATE_SKIP_PACKAGES=1 to try anyway."
+    die_naming_conda "Install these, and add tools to PATH and the prefixes of libraries to CMAKE_PREFIX_PATH. QUORATE_SKIP_PACKAGES=1 tries anyway."
 }
 
 # --- where CAF goes ---------------------------------------------------------------------------------

@@ -49,16 +49,27 @@
 
 #define QUORATE_MESSAGE_BLOCK(number, ...)                                                                   \
   using quorate_message_block_##number = ::quorate::detail::message_list<__VA_ARGS__>;                       \
-  template <>                                                                                                \
+  QUORATE_DETAIL_BEGIN_BLOCK template <>                                                                     \
   struct quorate::detail::message_block<number> {                                                            \
     static_assert((number) < message_blocks_max, "quorate: message blocks are numbered from 0 to 15");       \
     using types = ::quorate_message_block_##number;                                                          \
   };                                                                                                         \
+  QUORATE_DETAIL_END_BLOCK                                                                                   \
   QUORATE_DETAIL_RESCAN(QUORATE_DETAIL_TYPE_IDS(::quorate::detail::first_type_id(number), __VA_ARGS__))      \
   [[maybe_unused]] static const bool quorate_message_block_##number##_registered =                           \
       ::quorate::detail::register_block(number, quorate_message_block_##number{});
 
 // The rest of this file implements the macros.
+
+// A class sees the blocks that precede its first use. GCC would warn of a later block, which is for other classes.
+#if __GNUC__ >= 16 && !defined(__clang__)
+#define QUORATE_DETAIL_BEGIN_BLOCK                                                                           \
+  _Pragma("GCC diagnostic push") _Pragma("GCC diagnostic ignored \"-Wsfinae-incomplete\"")
+#define QUORATE_DETAIL_END_BLOCK _Pragma("GCC diagnostic pop")
+#else
+#define QUORATE_DETAIL_BEGIN_BLOCK
+#define QUORATE_DETAIL_END_BLOCK
+#endif
 
 #define QUORATE_DETAIL_INSPECT(lists_all, type, ...)                                                         \
   template <class Inspector>                                                                                 \

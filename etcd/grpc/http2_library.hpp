@@ -5,6 +5,7 @@
 #include <malloc.h>
 #include <nghttp2/nghttp2.h>
 
+#include <cstdint>
 #include <cstdlib>
 #include <memory>
 #include <new>

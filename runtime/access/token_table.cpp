@@ -5,17 +5,6 @@
 
 namespace quorate {
 
-// Clang 14 cannot compare a tuple of std::string with one of std::string_view. These are static, because
-// argument-dependent lookup skips an unnamed namespace.
-using stored_token_key = std::tuple<std::string, token_kind, std::uint64_t, std::uint64_t>;
-using viewed_token_key = std::tuple<std::string_view, token_kind, std::uint64_t, std::uint64_t>;
-static bool operator<(const stored_token_key& a, const viewed_token_key& b) {
-  return viewed_token_key{a} < b;
-}
-static bool operator<(const viewed_token_key& a, const stored_token_key& b) {
-  return a < viewed_token_key{b};
-}
-
 namespace {
 
 token_kind kind_of_token(const access::Token& token) {

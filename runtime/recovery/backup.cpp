@@ -198,9 +198,10 @@ status restore_snapshot(const node_storage& storage, const std::string& cluster_
   wire::SnapshotHead head;
   const auto begin = [&](const wire::SnapshotHead& arrived) {
     head = arrived;
-    auto wrong = check_cluster_head(head, cluster_name, name, known);
+    if (auto wrong = check_cluster_head(head, cluster_name, name, known))
+      return wrong;
     // After a failure, a start without --restore must not bootstrap an empty cluster.
-    return wrong ? wrong : storage.journal->commit({{restore_mark(), name, std::nullopt, false}}, true);
+    return storage.journal->commit({{restore_mark(), name, std::nullopt, false}}, true);
   };
   if (auto failed = stage_snapshot(storage, name, read, begin, edit)) {
     static_cast<void>(storage.state->discard_other());  // The next attempt tries again.

@@ -75,11 +75,15 @@ public:
   }
   [[nodiscard]] std::vector<access_need> needs(const command_view& command) const override {
     const auto own = without_scope(command);
-    return own ? machine_wrapper::needs(*own) : std::vector{access_need{access_verb::write}};
+    if (!own)
+      return {access_need{access_verb::write}};
+    return machine_wrapper::needs(*own);
   }
   [[nodiscard]] std::vector<access_need> needs_to_ask(std::string_view request) const override {
     const auto parts = split_scope(request);
-    return parts ? machine_wrapper::needs_to_ask(parts->body) : std::vector{access_need{access_verb::read}};
+    if (!parts)
+      return {access_need{access_verb::read}};
+    return machine_wrapper::needs_to_ask(parts->body);
   }
   [[nodiscard]] std::vector<access_need> needs_in_state(const command_view& command,
                                                         const store_view& state) const override {

@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # A replicated actor and its fault test. Builds inside this tree, and alone against an installed Quorate.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(counter CXX)
+set(CMAKE_CXX_STANDARD 23)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 
 if(NOT TARGET quorate::core)
   find_package(quorate 0.6 REQUIRED COMPONENTS core OPTIONAL_COMPONENTS node)

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(starter CXX)
+set(CMAKE_CXX_STANDARD 23)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 
 set(QUORATE_GIT_REPOSITORY "" CACHE STRING "Build Quorate from this repository, instead of using an installed one")
 set(QUORATE_GIT_TAG main CACHE STRING "The commit or tag of that repository")

@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # Your own doctest suite with the test kit. Builds inside this tree, and alone against an installed quorate:
 #   cmake -S samples/testing_kit -B build/kit -DCMAKE_PREFIX_PATH="/opt/quorate;<CAF's prefix>"
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(testing_kit CXX)
-set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_CXX_STANDARD 23)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 
 if(NOT TARGET quorate::core)
   find_package(quorate 0.6 REQUIRED COMPONENTS core)

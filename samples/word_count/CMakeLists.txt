@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # A pool, a singleton and a fence. Builds inside this tree, and alone against an installed Quorate.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(word_count CXX)
+set(CMAKE_CXX_STANDARD 23)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 
 if(NOT quorate_node_FOUND)
   find_package(quorate 0.6 REQUIRED)

@@ -24,10 +24,8 @@ END
 fi
 cd "$source"
 {
-  # The release may need another CAF.
-  unset QUORATE_CAF_PREFIX CMAKE_PREFIX_PATH QUORATE_TSAN
   # shellcheck source=/dev/null
-  . cmake/setup.sh
+  . "$folder/../released/environment.sh"
   cmake --preset release >/dev/null
   cmake --build --preset release --target record_results
 } >&2

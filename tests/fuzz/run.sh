@@ -31,7 +31,7 @@ shift || true
 
 export QUORATE_CLANG=1
 . cmake/setup.sh || exit 1
-cmake --preset fuzz >/dev/null && cmake --build build/fuzz --target quorate_fuzz || exit 1
+CXXFLAGS=$(tests/clang_flags.sh) cmake --preset fuzz >/dev/null && cmake --build build/fuzz --target quorate_fuzz || exit 1
 [[ -z $build_only ]] || exit 0
 program=build/fuzz/tests/fuzz/quorate_fuzz
 (($#)) || set -- $(QUORATE_FUZZ_TARGET=none "$program" 2>&1 | tail -n +2)

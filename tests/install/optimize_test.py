@@ -15,7 +15,7 @@ REPLICA = "quorate_unit_replica"  # The script takes a library of this name for 
 TRAINING = 'sh "my train.sh"; echo $$ > training.log'  # The quoted file is an input, and the log is none.
 FILES = {
     "CMakeLists.txt": """
-        cmake_minimum_required(VERSION 3.25)
+        cmake_minimum_required(VERSION 4.4)
         project(shop CXX)
         add_compile_options(-g1 -Wall -Werror "-ffile-prefix-map=${PROJECT_SOURCE_DIR}=.")
         include(FetchContent)

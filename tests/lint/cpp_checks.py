@@ -4,7 +4,7 @@ import os
 import re
 import tempfile
 from collections.abc import Iterator
-from functools import partial
+from functools import cache, partial
 from pathlib import Path
 
 from compile_database import CompileDatabase
@@ -18,6 +18,12 @@ DIAGNOSTIC = r"^(?:(?P<file>\S.*?):\d+:\d+: )?(?:error|warning): .*\[(?P<check>\
 # A template, or a function with an `auto` parameter.
 TEMPLATE = re.compile(r"\btemplate\s*<|\w\([^()]*\bauto\b")
 DEEP_ANALYSIS = os.environ.get("QUORATE_FULL", "0") not in ("", "0")
+
+
+@cache
+def standard_library() -> str:
+    """Returns the flag that selects GCC's standard library."""
+    return execute(ROOT / "tests/clang_flags.sh").stdout.strip()
 
 
 def clang_tidy(sources: list[Path], files: list[Path], flags: list[str], analyze: bool) -> str:
@@ -70,7 +76,7 @@ def plan(selected: list[Path], new: set[Path], build: Path) -> Iterator[Check]:
         elif covered.issuperset(sources):
             continue
         files = [*sources, *sorted(includes & new)]
-        flags = database.flags(sources[0])
+        flags = [*database.flags(sources[0]), standard_library()]
         analyze = not analyzed_before.issuperset(files)
         yield Check("clang-tidy", files, [*includes, CONFIG_FILE, Path(__file__)],
                     [version(PROGRAM), str(DEEP_ANALYSIS), str(analyze), *flags],

@@ -31,8 +31,8 @@ class LintTest(unittest.TestCase):
         self.scratch = Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()
         self.root = self.scratch / "tree"
         shutil.copytree(CONFIG, self.root / "tests/lint")
-        for name in (".clang-tidy", ".clang-format", ".gitignore"):
-            shutil.copy(ROOT / name, self.root)
+        for name in (".clang-tidy", ".clang-format", ".gitignore", "tests/clang_flags.sh"):
+            shutil.copy(ROOT / name, self.root / name)
         self.write(RELEASED)
         self.write({"tests/lint/released.manifest": manifest(self.root)})
         self.configure()
@@ -46,7 +46,7 @@ class LintTest(unittest.TestCase):
 
     def configure(self, flags: str = "-DDIVISOR=2", sources: tuple[str, ...] = ("src/old.cpp",)) -> None:
         unity = "build/Unity/unity_0_cxx.cxx"
-        command = f"c++ -I'{self.root}' {flags} -std=c++20 -fconcepts-diagnostics-depth=2 -c {unity}"
+        command = f"c++ -I'{self.root}' {flags} -std=c++23 -fconcepts-diagnostics-depth=2 -c {unity}"
         entry = {"directory": str(self.root), "file": unity, "command": command}
         self.write({unity: "".join(f'#include "{self.root}/{source}"\n' for source in sources),
                     "build/compile_commands.json": json.dumps([entry])})

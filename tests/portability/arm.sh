@@ -43,7 +43,7 @@ compile() {
   local flags
   read -ra flags <<<"$2"
   printf '#include "%s"\n' "${@:3}" |
-    $cxx -std=c++20 -O2 -Wno-subobject-linkage "${flags[@]}" -I . -isystem "$libraries/usr/include" -idirafter /usr/include \
+    $cxx -std=c++23 -O2 -Wno-subobject-linkage "${flags[@]}" -I . -isystem "$libraries/usr/include" -idirafter /usr/include \
       -DDOCTEST_CONFIG_SUPER_FAST_ASSERTS -x c++ -c - -o "$work/$1.o"
 }
 

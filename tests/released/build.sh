@@ -27,10 +27,10 @@ if [[ ! -x $programs/runtime/node_runtime ]]; then
   trap 'rm -rf "$source"' EXIT
   git archive "$commit" | tar -x -C "$source"
   (
+    environment=$PWD/tests/released/environment.sh
     cd "$source"
-    # The release may need another CAF.
-    unset QUORATE_CAF_PREFIX CMAKE_PREFIX_PATH QUORATE_TSAN
-    . cmake/setup.sh
+    # shellcheck source=/dev/null
+    . "$environment"
     cmake --preset release >/dev/null
     wanted=(runtime/node_runtime runtime/quorate tests/scenarios/actor_node/actor_node)
     [[ ! -f tests/bench/peers/bank_node.cpp ]] || wanted+=(tests/bench/bank_node)

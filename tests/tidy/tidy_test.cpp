@@ -75,8 +75,6 @@ strings faults_of(const source& file, bool pure = false) {
   static const std::regex majority{R"re(/\s*2[uUlL]*\s*\)*\s*\+\s*1\b)re"};
   static const std::regex clock_read{R"re(clock\s*::\s*now\b)re"};
 
-  static const std::regex subrange{
-      R"re(ranges::((stable_)?partition|remove(_if)?|unique|equal_range|search|rotate|subrange)\b|std::views::)re"};
   strings faults;
   if (const auto word = empty_word_of(file.path); !word.empty())
     faults.push_back(file.path + ": '" + word + "' in a file's name says nothing");
@@ -98,8 +96,6 @@ strings faults_of(const source& file, bool pure = false) {
       fault(i + 1, "only protocols/quorum knows how many members are enough");
     if (pure && has("now") && std::regex_search(bare[i], clock_read))
       fault(i + 1, "a role must not read a clock");
-    if ((has("ranges::") || has("views::")) && std::regex_search(bare[i], subrange))
-      fault(i + 1, "Clang 14, which builds the fuzz targets, cannot compile libstdc++'s subranges and views");
   }
   return faults;
 }
@@ -160,11 +156,6 @@ TEST_CASE("CAF's network layer outside the transport is found") {
     CHECK(faults_of({"runtime/transport/transport.cpp", text}).empty());
     CHECK(faults_of({"runtime/transport/dial.cpp", text}).empty());
   }
-}
-
-TEST_CASE("an algorithm that returns a subrange is found") {
-  CHECK(faults_of({"actors/x.cpp", "auto rest = std::ranges::partition(list, old);\n"}).size() == 1);
-  CHECK(faults_of({"actors/x.cpp", "auto at = std::ranges::partition_point(list, old);\n"}).empty());
 }
 
 TEST_CASE("a clock that a pure folder reads is found") {

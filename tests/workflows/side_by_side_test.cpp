@@ -200,7 +200,7 @@ TEST_CASE("a mistake with started steps stops the run, and says why") {
         flow.wait(quorate::started_step<void>{});
       if (begin.number == 1)
         return std::to_string(flow.wait_first(std::vector<quorate::awaitable>{}));
-      for (int count = 0; begin.number == 2; ++count)
+      while (begin.number == 2)
         flow.start_sleep(1h);
       const auto timer = flow.start_sleep(1h);
       const auto signal = quorate::flow::signal<Nudge>();

@@ -14,6 +14,7 @@
 #include <array>
 #include <atomic>
 #include <cstdio>
+#include <format>
 #include <mutex>
 #include <utility>
 
@@ -28,9 +29,7 @@ constexpr std::string_view prefix = "watched/k";
 constexpr std::size_t digits = 9;
 
 std::string key_of(std::size_t number) {
-  std::array<char, digits + 1> text{};
-  std::snprintf(text.data(), text.size(), "%09zu", number);
-  return std::string{prefix} + text.data();
+  return std::format("{}{:0{}}", prefix, number, digits);
 }
 
 bool write_key(testing::http_client& to, const std::string& key) {

@@ -116,7 +116,7 @@ private:
   }
 
   /// The leader's log has an entry of this term there.
-  void stands(book& b, const role_start& from, term in, const position& p) {
+  void check_position(book& b, const role_start& from, term in, const position& p) {
     if (p.at == 0)
       return;
     const auto [known, fresh] = b.logs.emplace(std::pair{in, p.at}, p.of);
@@ -131,10 +131,10 @@ private:
   void extended(book& b, const role_start& from, const raft::Append& m) {
     led(b, from, m.term());
     const auto before = raft::from_wire(m.before());
-    stands(b, from, m.term(), before);
+    check_position(b, from, m.term(), before);
     if (m.entry_term() != 0) {
       const position own{before.at + 1, m.entry_term()};
-      stands(b, from, m.term(), own);
+      check_position(b, from, m.term(), own);
       const entry e{quorate::from_wire(m.batch()), before.of};
       const auto [known, fresh] = b.entries.emplace(std::pair{own.at, own.of}, e);
       if (!fresh && (known->second.id != e.id || known->second.before != e.before))

@@ -97,7 +97,7 @@ private:
            " operations, nor gets past operation " + std::to_string(numbers.at(found.stuck_at)));
   }
 
-  void stands(std::uint64_t index, const std::string& value, const std::string& who) {
+  void check_entry(std::uint64_t index, const std::string& value, const std::string& who) {
     const auto [at, first_time] = log_.emplace(index, value);
     if (!first_time && at->second != value)
       fail(who + " has \"" + value + "\" at " + std::to_string(index) + ", where \"" + at->second +
@@ -117,7 +117,7 @@ private:
       fail(who + " has an answer that is no index");
       return;
     }
-    stands(*index, op.argument, who);
+    check_entry(*index, op.argument, who);
     if (*index < floors_[op.number])
       fail(who + " got index " + std::to_string(*index) + ", but " + std::to_string(floors_[op.number]) +
            " were there before it began");
@@ -146,7 +146,7 @@ private:
       next = skip_foreign(next, entry.index);
       if (entry.index != next++)
         fail(who + " has a gap before " + std::to_string(entry.index));
-      stands(entry.index, std::string{entry.value}, who);
+      check_entry(entry.index, std::string{entry.value}, who);
       bytes += entry.key.size() + entry.value.size() + 32;
     }
     next = skip_foreign(next, page->next);

@@ -2,6 +2,8 @@
 # Includes every header path of the earlier releases, and runs a node through the interface of the second.
 cmake_minimum_required(VERSION 3.25)
 project(released_paths CXX)
+# Quorate's own sources are C++23, so this is the check that its headers are not.
+set(CMAKE_CXX_STANDARD 20)
 find_package(quorate 0.1 REQUIRED)
 
 foreach(list IN ITEMS paths later_paths)
