@@ -14,18 +14,7 @@ die() {
   exit 1
 }
 
-# Installing Debian's npm would add some 400 packages to the system. Unpacking them is faster and leaves nothing behind.
-unpack_debian_npm() {
-  local packages archive
-  mapfile -t packages < <(apt-get --simulate install --no-install-recommends npm |
-    awk '$1 == "Inst" && $2 ~ /^(npm$|node-)/ { print $2 }')
-  ((${#packages[@]})) || return 1
-  apt-get -o Acquire::Retries=1 -o Acquire::http::Timeout=30 download "${packages[@]}" || return 1
-  for archive in ./*.deb; do
-    dpkg-deb --extract "$archive" debian || return 1
-  done
-  ln -s nodejs debian/usr/share/node_modules
-}
+command -v npm >/dev/null || die "npm is not installed."
 
 destination=$(realpath -m "$destination")
 mkdir -p "$(dirname "$destination")"
@@ -33,24 +22,16 @@ scratch=$(mktemp -d "$destination.XXXXXX")
 trap 'rm -rf "$scratch"' EXIT
 cd "$scratch"
 
-if command -v npm >/dev/null; then
-  npm=(npm)
-elif command -v node >/dev/null && unpack_debian_npm >apt.log 2>&1; then
-  npm=(node debian/usr/share/nodejs/npm/bin/npm-cli.js)
-else
-  die "npm is not installed."
-fi
-
 cp "$console/package.json" "$console/package-lock.json" .
-if ! "${npm[@]}" ci --ignore-scripts --no-audit --no-fund --no-update-notifier --cache="$scratch/cache" --loglevel=error \
+if ! npm ci --ignore-scripts --no-audit --no-fund --no-update-notifier --cache="$scratch/cache" --loglevel=error \
   --fetch-retries=1 --fetch-retry-mintimeout=500 --fetch-timeout=20000 >npm.log 2>&1; then
   die "$(head -n 5 npm.log)"
 fi
 
 mkdir files
-cp node_modules/preact/dist/preact.module.js files/preact.js
+cp node_modules/preact/dist/preact.mjs files/preact.js
 # A browser resolves a package name only through an inline import map, which the console's security policy forbids.
-sed 's|from"preact"|from"./preact.js"|' node_modules/preact/hooks/dist/hooks.module.js >files/preact-hooks.js
+sed 's|from"preact"|from"./preact.js"|' node_modules/preact/hooks/dist/hooks.mjs >files/preact-hooks.js
 sed -E 's#from"(preact|htm)"#from"./\1.js"#g' node_modules/htm/preact/index.module.js >files/preact-htm.js
 printf '\nexport * from "./preact-hooks.js";\n' >>files/preact-htm.js
 cp node_modules/htm/dist/htm.module.js files/htm.js

@@ -79,6 +79,7 @@ export const readableRanges = (grants, keyspace) =>
 export async function listFolder(store, prefix, start, ranges) {
   /** @type {Row[]} */
   const rows = [];
+  // biome-ignore lint/complexity/useMathMinMax: these are strings
   let from = start > prefix ? start : prefix;
   let limit = rowsPerPage + 1;
   for (const range of ranges ?? [{from: "", to: ""}]) {

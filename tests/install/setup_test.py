@@ -23,7 +23,7 @@ ROOT = Path(__file__).resolve().parents[2]
 TOOLS = """awk basename bash c++ cat cmake cp curl cut dirname env find flock grep gzip head id mkdir mktemp
 mv ninja realpath rm sed sh sha256sum sort tail tar uname""".split()
 CAF_FILES = {
-    "CMakeLists.txt": "cmake_minimum_required(VERSION 3.25)\n"
+    "CMakeLists.txt": "cmake_minimum_required(VERSION 4.4)\n"
                       "project(caf NONE)\ninstall(FILES marker DESTINATION .)\n",
     "marker": "",
     "libcaf_core/src/binary_serializer.cpp": "",
@@ -32,7 +32,7 @@ CAF_FILES = {
     "libcaf_io/src/io/network/native_socket.cpp": "",
 }
 NPM_FILES = {
-    "preact": ["dist/preact.module.js", "hooks/dist/hooks.module.js"],
+    "preact": ["dist/preact.mjs", "hooks/dist/hooks.mjs"],
     "htm": ["dist/htm.module.js", "preact/index.module.js"],
     "uplot": ["dist/uPlot.iife.min.js", "dist/uPlot.min.css"],
 }
@@ -196,6 +196,19 @@ class SetupTest(unittest.TestCase):
             self.assertRegex(errors, message + "(?s:.*)environment.yml")
         self.assertEqual(list(self.root.rglob("marker")), [])
         self.assert_builds_caf(CMAKE_PREFIX_PATH=str(self.root / "old prefix"), QUORATE_SKIP_PACKAGES="1")
+
+    def test_an_old_tool_is_named_before_anything_is_built(self) -> None:
+        compiler = f'[ "$1" != -dumpfullversion ] || {{ echo 15.2.0; exit; }}\nexec {shutil.which("c++")} "$@"'
+        for name, text in [("c++", compiler), ("cmake", "echo cmake version 4.3.9"), ("node", "echo 24.1.0")]:
+            path = self.root / "bin" / name
+            path.unlink(missing_ok=True)
+            path.write_text(f"#!/bin/sh\n{text}\n")
+            path.chmod(0o755)
+        errors = self.run_setup(status=1).stderr
+        self.assertRegex(errors, "(?s)GCC 16 .* has 15.2.0.*CMake 4.4 .* has 4.3.9.*environment.yml")
+        self.assertNotIn("Node.js 26 or later", errors)
+        self.assertRegex(self.run_setup(status=1, QUORATE_TEST_TOOLS="ci").stderr, "Node.js 26 .* has 24.1.0")
+        self.assertEqual(list(self.root.rglob("marker")), [])
 
     def test_only_a_conda_environment_with_the_dependencies_replaces_apt(self) -> None:
         self.mock_apt("exit 100")

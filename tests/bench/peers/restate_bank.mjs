@@ -2,14 +2,7 @@
 // The virtual object and the workflow that are compared with those of bank_node.cpp. The argument is a port.
 import { createServer } from "node:http2";
 import process from "node:process";
-
-// The SDK needs this function, which Node.js 20 lacks.
-Promise.withResolvers ??= () => {
-  const resolvers = {};
-  resolvers.promise = new Promise((resolve, reject) => Object.assign(resolvers, { resolve, reject }));
-  return resolvers;
-};
-const restate = await import("@restatedev/restate-sdk");
+import * as restate from "@restatedev/restate-sdk";
 
 const account = restate.object({
   name: "account",
