@@ -13,6 +13,20 @@ set(debian "${PROJECT_SOURCE_DIR}/cmake/debian")
 install(FILES "${debian}/sysusers.conf" DESTINATION lib/sysusers.d RENAME quorate.conf COMPONENT node EXCLUDE_FROM_ALL)
 install(FILES "${debian}/copyright" DESTINATION share/doc/quorate COMPONENT node EXCLUDE_FROM_ALL)
 
+# The programs need the runtime libraries of their compiler. Unless those are Debian's, a server has only older ones.
+separate_arguments(compiler_flags UNIX_COMMAND "${CMAKE_CXX_FLAGS}")
+foreach(name IN ITEMS libstdc++.so.6 libgcc_s.so.1)
+  execute_process(COMMAND "${CMAKE_CXX_COMPILER}" ${compiler_flags} "-print-file-name=${name}" OUTPUT_VARIABLE library
+    OUTPUT_STRIP_TRAILING_WHITESPACE)
+  if(NOT IS_ABSOLUTE "${library}")
+    continue()
+  endif()
+  file(REAL_PATH "${library}" library)
+  if(NOT library MATCHES "^(/usr)?/lib/[^/]*-gnu[^/]*/")
+    install(FILES "${library}" DESTINATION lib/quorate RENAME ${name} COMPONENT node EXCLUDE_FROM_ALL)
+  endif()
+endforeach()
+
 # quorate-dev has all that is installed without a component, and these. CAF gets a prefix of its own, because Debian's
 # libcaf-dev is another version.
 install(DIRECTORY "${caf_prefix}/include/caf" DESTINATION lib/quorate/caf/include COMPONENT dev EXCLUDE_FROM_ALL)
@@ -47,6 +61,7 @@ set(CPACK_DEBIAN_PACKAGE_SECTION database)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA "${debian}/conffiles" "${debian}/postinst" "${debian}/prerm" "${debian}/postrm")
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
+set(CPACK_QUORATE_STRIP "${CMAKE_STRIP}")
 set(CPACK_PRE_BUILD_SCRIPTS "${debian}/finish.cmake")
 set(CPACK_POST_BUILD_SCRIPTS "${debian}/image.cmake")
 include(CPack)

@@ -12,12 +12,12 @@ set_target_properties(quorate_command PROPERTIES OUTPUT_NAME quorate)
 target_link_libraries(quorate_command PRIVATE quorate::runtime_cli)
 install(TARGETS quorate_command RUNTIME DESTINATION bin COMPONENT node)
 install(FILES cli/quorate.1 node_runtime.1 DESTINATION share/man/man1 COMPONENT node)
-# A CAF of the builder's own may consist of shared libraries, in a place where nobody else can look: the installed
-# program brings these along, and finds them wherever both are moved to.
+# The installed programs find the libraries that come with them here, wherever both are moved to. See also cmake/deb.cmake.
+set_target_properties(node_runtime quorate_command PROPERTIES INSTALL_RPATH "$ORIGIN/../lib/quorate")
+# A CAF of the builder's own may consist of shared libraries, in a place where nobody else can look.
 foreach(part IN ITEMS CAF::core CAF::io)
   get_target_property(kind ${part} TYPE)
   if(kind STREQUAL "SHARED_LIBRARY")
-    set_target_properties(node_runtime PROPERTIES INSTALL_RPATH "$ORIGIN/../lib/quorate")
     install(IMPORTED_RUNTIME_ARTIFACTS ${part} LIBRARY DESTINATION lib/quorate)
   endif()
 endforeach()

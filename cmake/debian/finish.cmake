@@ -21,3 +21,8 @@ if(archives)
   execute_process(COMMAND "${CPACK_QUORATE_STRIP}" --strip-debug --enable-deterministic-archives ${archives}
     COMMAND_ERROR_IS_FATAL ANY)
 endif()
+# Nor does it strip libraries that were built elsewhere.
+file(GLOB libraries "${share}/../lib/quorate/*.so.*")
+if(libraries)
+  execute_process(COMMAND "${CPACK_QUORATE_STRIP}" --strip-unneeded ${libraries} COMMAND_ERROR_IS_FATAL ANY)
+endif()

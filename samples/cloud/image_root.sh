@@ -25,18 +25,24 @@ install --strip "$programs/quorate" "$root/usr/bin"
 ln -s ../../bin/node_runtime "$root/usr/libexec/quorate/etcd"
 ln -s ../../libexec/quorate/etcd "$root/usr/local/bin/etcd"
 
-linked=$(LC_ALL=C ldd "$node" "$programs/quorate")
+linked=$(LC_ALL=C ldd "$programs/quorate" "$node")
 if grep 'not found' <<<"$linked" >&2; then exit 1; fi
 loader=$(awk '/^\t\// { print $1; exit }' <<<"$linked")
 install -D "$loader" "$root$loader"
 # The image has no ld.so.cache, so all libraries go where the loader finds the C library.
 libraries=$root$(dirname "$(awk '$1 ~ /^libc\.so/ { print $3; exit }' <<<"$linked")")
 patterns=()
+# Of two libraries with one name, the node's comes last and is kept.
 while read -r library; do
   install -D -m 644 -t "$libraries" "$library"
-  # dpkg knows a library under /lib or /usr/lib, depending on the package.
-  patterns+=("*${library#/usr}")
-done < <(sed -n 's/.* => \(.*\) (0x.*/\1/p' <<<"$linked" | sort -u)
+  if [[ ${library##*/} =~ ^lib(stdc\+\+|gcc_s)\. && ! $(realpath "$library") =~ ^(/usr)?/lib/[^/]*-gnu[^/]*/ ]]; then
+    # It comes from a compiler that is not Debian's. Quorate's copyright file has the licence.
+    strip --strip-unneeded "$libraries/${library##*/}"
+  else
+    # dpkg knows a library under /lib or /usr/lib, depending on the package.
+    patterns+=("*${library#/usr}")
+  fi
+done < <(sed -n 's/.* => \(.*\) (0x.*/\1/p' <<<"$linked")
 # dpkg-query names any library that belongs to no package, and so has no licence here.
 for package in ca-certificates $(dpkg-query --search "${patterns[@]}" | sed -n 's/^\([^ ]*\): .*/\1/p' | sort -u); do
   add_notices "$package"

@@ -41,6 +41,10 @@ for file in usr/bin/node_runtime usr/bin/quorate usr/share/man/man1/{quorate,nod
 done
 [[ $("$root/usr/libexec/quorate/etcd" --version) == "etcd Version: "* ]] || fail "the package has no working etcd link"
 tar -xOf "$place/$current/quorate-image.tar" ./usr/bin/quorate >/dev/null || fail "cpack has not packed the image's files"
+for library in $(ldd "$root"/usr/bin/{node_runtime,quorate} | awk '$2 == "=>" { print $3 }' | sort -u); do
+  [[ $library == "$root"/* ]] || dpkg-query --search "*${library#/usr}" >/dev/null 2>&1 ||
+    fail "$library is neither in the package nor in one of Debian's"
+done
 [[ ! -e $root/usr/include ]] || fail "the package has headers"
 user=$(sed -n 's/^User=//p' "$root/usr/lib/systemd/system/quorate@.service")
 grep -q "^$user:" "$root/etc/passwd" || fail "the package does not create the unit's user"

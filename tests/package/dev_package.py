@@ -16,7 +16,9 @@ import time
 from pathlib import Path
 
 SKIPPED = 77
-SYSTEM_PATH = "/usr/bin:/bin"
+# The compiler and CMake need not be Debian's.
+TOOL_FOLDERS = [os.path.dirname(shutil.which(tool)) for tool in ("c++", "cmake")]
+SYSTEM_PATH = os.pathsep.join([*TOOL_FOLDERS, "/usr/bin", "/bin"])
 
 
 def run(*command, **options):
