@@ -274,7 +274,7 @@ caf::expected<subscription> cluster_access::follow_entity(const std::string& key
                                                           caf::actor receiver, follow_options options) {
   if (!receiver)
     return detail::to_error({errc::invalid_command, "the receiver of the events is a null handle"});
-  if (actor.empty() || actor.find('/') != std::string::npos)
+  if (actor.empty() || actor.contains('/'))
     return detail::to_error({errc::invalid_command, "the actor's name is empty or contains a slash"});
   const auto entity = actor + '/' + key;
   shard_selector own;

@@ -83,8 +83,7 @@ bool grpc_exchange::has_too_many_headers() const {
 }
 
 void grpc_exchange::keep_field(std::string_view name, std::string_view value) {
-  if (has_too_many_headers() || name.find('\0') != std::string_view::npos ||
-      value.find('\0') != std::string_view::npos)
+  if (has_too_many_headers() || name.contains('\0') || value.contains('\0'))
     return;
   fields_.reserve(fields_.size() + name.size() + value.size() + 2);
   fields_.append(name).append(1, '\0').append(value).append(1, '\0');

@@ -47,7 +47,7 @@ status json_to_protobuf(const google::protobuf::Descriptor& type, std::string_vi
   google::protobuf::util::JsonParseOptions options;
   options.ignore_unknown_fields = true;
   std::string joined;
-  if (json.find('\\') != std::string_view::npos) {
+  if (json.contains('\\')) {
     auto tree = nlohmann::json::parse(json);
     join_base64_lines(&type, tree);
     json = joined = tree.dump();

@@ -65,7 +65,7 @@ const flag* flag_for_key(const std::string& path) {
 
 /// Whether etcd would act on this key, for which there is no flag, to restrict access.
 bool is_unsafe_to_ignore(const std::string& path) {
-  return path.find("tlsinfo.allowed") != std::string::npos || path.ends_with("tlsinfo.ciphersuites") ||
+  return path.contains("tlsinfo.allowed") || path.ends_with("tlsinfo.ciphersuites") ||
          (path.starts_with("hostwhitelist.") && !path.ends_with('*'));
 }
 
@@ -99,7 +99,7 @@ YAML::Node load_yaml(const std::string& path) {
     throw YAML::BadFile{path};
   std::string text{std::istreambuf_iterator<char>{file}, {}};
   // yaml-cpp would take a file with old Mac line ends for one comment.
-  if (text.find('\n') == std::string::npos)
+  if (!text.contains('\n'))
     std::ranges::replace(text, '\r', '\n');
   return YAML::Load(text);
 }

@@ -265,8 +265,7 @@ bool settings::requires_certificates() const {
 bool is_member_name(std::string_view name) {
   constexpr std::size_t name_bytes_max = 253;
   return !name.empty() && name.size() <= name_bytes_max && std::ranges::all_of(name, [](char c) {
-    return std::isalnum(static_cast<unsigned char>(c)) != 0 ||
-           std::string_view{"-_.:@"}.find(c) != std::string_view::npos;
+    return std::isalnum(static_cast<unsigned char>(c)) != 0 || std::string_view{"-_.:@"}.contains(c);
   });
 }
 

@@ -20,7 +20,7 @@ std::set<std::string> advertised_tls_hosts(const etcd_mode::settings& wanted) {
   for (const auto& url : wanted.client_urls)
     // The parser has replaced localhost with its address.
     if (url.is_encrypted && !url.host.empty() && !is_wildcard(url.host))
-      hosts.insert(url.text.find("://localhost:") == std::string::npos ? url.host : "localhost");
+      hosts.insert(url.text.contains("://localhost:") ? "localhost" : url.host);
   return hosts;
 }
 

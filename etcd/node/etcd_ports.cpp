@@ -23,10 +23,10 @@ opened_socket open_socket(const service_url& url, const std::string& purpose) {
 bool overlap(std::string_view first, std::string_view second) {
   constexpr std::string_view mapped_ipv4 = "::ffff:";
   for (auto* host : {&first, &second})
-    if (host->starts_with(mapped_ipv4) && host->find('.') != std::string_view::npos)
+    if (host->starts_with(mapped_ipv4) && host->contains('.'))
       host->remove_prefix(mapped_ipv4.size());
   const auto covers = [](std::string_view wide, std::string_view other) {
-    return wide == "::" || (wide == "0.0.0.0" && other.find(':') == std::string_view::npos);
+    return wide == "::" || (wide == "0.0.0.0" && !other.contains(':'));
   };
   return first == second || covers(first, second) || covers(second, first);
 }

@@ -14,7 +14,7 @@ namespace {
 
 std::string message_name_fault(const std::string& name) {
   if (!is_user_name(name) || name.starts_with(' ') || name.ends_with(' ') ||
-      name.find_first_of("*;/[]\"'") != std::string::npos || name.find("\u00a0") != std::string::npos)
+      name.find_first_of("*;/[]\"'") != std::string::npos || name.contains("\u00a0"))
     return "A message of a grant must be the name of one type, such as AddItem or shop::AddItem: 1 to 255 "
            "bytes, without wildcards, quotes, separators or control characters.";
   // The others list runs, or need the rights of a consumer or an administrator.

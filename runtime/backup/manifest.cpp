@@ -204,7 +204,7 @@ bool is_backup_file(std::string_view path) {
                          "keyspaces/+([a-z0-9_-])/shard-+([0-9]).snapshot"};
   constexpr std::size_t path_bytes_max = 128;
   const std::string text{path};
-  return text.size() <= path_bytes_max && text.find('\0') == std::string::npos &&
+  return text.size() <= path_bytes_max && !text.contains('\0') &&
          std::ranges::any_of(
              patterns, [&](const char* one) { return ::fnmatch(one, text.c_str(), FNM_EXTMATCH) == 0; });
 }

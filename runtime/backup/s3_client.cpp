@@ -110,7 +110,7 @@ std::string s3_remedy(const s3_request& what, unsigned status, const std::string
 std::optional<s3_error> response_fault(const s3_settings& settings, const s3_request& what,
                                        const http_client::response& response) {
   const auto status = response.status;
-  if (status / 100 == 2 && what.method != "POST" && response.body.find("<Error") == std::string::npos)
+  if (status / 100 == 2 && what.method != "POST" && !response.body.contains("<Error"))
     return std::nullopt;
   // The store sends the status 200 before it assembles an upload, and then the result, an error or nothing.
   const auto tree = parse_xml(response.body);

@@ -59,8 +59,7 @@ http_client::address service_endpoint(const std::string& service, const char* ow
   const auto amazon = service + "." + region + ".amazonaws.com" + (region.starts_with("cn-") ? ".cn" : "");
   const auto endpoint = variable_or(variable, amazon);
   try {
-    return http_client::parse_address(endpoint.find("://") == std::string::npos ? "https://" + endpoint
-                                                                                : endpoint);
+    return http_client::parse_address(endpoint.contains("://") ? endpoint : "https://" + endpoint);
   } catch (const std::invalid_argument& e) {
     throw std::invalid_argument{std::string{endpoint == amazon ? "AWS_REGION" : variable} + ": " + e.what()};
   }
@@ -114,8 +113,7 @@ void read_bucket_and_prefix(const std::string& url, s3_settings& out) {
     return std::isalnum(c) != 0 || c == '-' || c == '.' || c == '_';
   };
   // The URL is not repeated, since it may contain a secret.
-  if (out.bucket.empty() || !std::ranges::all_of(out.bucket, is_allowed) ||
-      rest.find('?') != std::string::npos)
+  if (out.bucket.empty() || !std::ranges::all_of(out.bucket, is_allowed) || rest.contains('?'))
     throw std::invalid_argument{
         "an S3 target has the form s3://BUCKET/PREFIX; the address belongs in "
         "AWS_ENDPOINT_URL, and credentials in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"};

@@ -29,7 +29,7 @@ std::unique_ptr<target> open_target(const std::string& text, target_options opti
   if (text.empty())
     throw std::invalid_argument{"the target must not be empty: name a directory or s3://BUCKET/PREFIX"};
   // A mistyped URL must not become a local directory that nobody looks at.
-  if (text.find("://") != std::string::npos || text.starts_with("s3:") || text == "-")
+  if (text.contains("://") || text.starts_with("s3:") || text == "-")
     throw std::invalid_argument{"the target must be a directory or s3://BUCKET/PREFIX; the address of an "
                                 "S3-compatible store belongs in AWS_ENDPOINT_URL"};
   return open_directory_target(text, options);

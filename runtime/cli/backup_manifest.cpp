@@ -44,7 +44,7 @@ backup_manifest manifest_of(const json& fields) {
                            manifest_field<std::string>(fields, "machine"),
                            manifest_field<std::uint32_t>(fields, "replicas")};
   for (auto& file : manifest_field<std::vector<std::string>>(fields, "files")) {
-    if (file.find('/') != std::string::npos)
+    if (file.contains('/'))
       throw std::invalid_argument{"the field \"files\" names a file in another directory"};
     manifest.shards.push_back({std::move(file)});
   }

@@ -15,7 +15,7 @@ namespace quorate::cli {
 namespace {
 
 std::string certified_host(const std::string& host, const std::string& node) {
-  if (host.find('*') != std::string::npos) {
+  if (host.contains('*')) {
     const auto domain = host.starts_with("*.") ? host_name(host.substr(2)) : std::nullopt;
     // OpenSSL and curl never match a wildcard that has only one label after it.
     if (!domain || domain->find('.') >= domain->size() - 1)

@@ -57,9 +57,9 @@ void query_node(common settings, node_report& report) {
       report.readiness = parse_object(ready.body);
     const auto metrics = get("/metrics").body;
     read_metrics(metrics, report);
-    if (metrics.find("quorate_actor_commands_total") != std::string::npos)
+    if (metrics.contains("quorate_actor_commands_total"))
       report.actors = parse_object(get("/actors/status").body);
-    if (metrics.find("quorate_handler_suspensions") != std::string::npos)
+    if (metrics.contains("quorate_handler_suspensions"))
       report.programs = parse_object(get("/programs").body);
     if (view.contains("shards")) {
       const auto listing = local_keyspaces(node);

@@ -49,8 +49,7 @@ std::vector<reported_change> changes_in(const json& view) {
     } else {
       // Nodes up to version 0.5 report only "VERB NODE: STEP, DETAIL".
       const auto request = text.substr(0, text.find(':'));
-      changes.push_back(
-          {text, request.substr(request.rfind(' ') + 1), text.find(": copying,") != std::string::npos});
+      changes.push_back({text, request.substr(request.rfind(' ') + 1), text.contains(": copying,")});
     }
   }
   return changes;

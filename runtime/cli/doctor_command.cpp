@@ -91,8 +91,7 @@ void adapt_to_etcd_mode(finding& found) {
         "--force-new-cluster. Then add the others with etcdctl member add, on empty directories.";
   else if (found.check == "access" && found.message.starts_with("access is open"))
     remedy = "Use --client-cert-auth, run etcdctl user add root, and then etcdctl auth enable.";
-  else if (remedy.find("--join=") != std::string::npos ||
-           remedy.find("old data directories with --join") != std::string::npos)
+  else if (remedy.contains("--join=") || remedy.contains("old data directories with --join"))
     remedy += " Etcd mode has no --join: see \"Recovery\" in docs/operations/etcd-mode.md.";
   else if (const auto at = remedy.find("--join"); at != std::string::npos)
     remedy.replace(at, std::strlen("--join"), "an empty directory after etcdctl member add");

@@ -68,7 +68,7 @@ common settings_for_group(common settings, const nlohmann::json& group, std::siz
 /// Appends a parameter, also if its value is empty: that is a valid key or name.
 std::string with_parameter(const std::string& target, const std::string& name, const std::string& value) {
   const auto pair = value.empty() ? name + "=" : parameters({{name, value}}).substr(1);
-  return target + (target.find('?') == std::string::npos ? '?' : '&') + pair;
+  return target + (target.contains('?') ? '&' : '?') + pair;
 }
 
 std::string with_filters(const invocation& args, std::string target) {

@@ -104,7 +104,7 @@ void import_source::require_available() const {
     static_cast<void>(import_source{std::move(impatient)}.current());
   } catch (const transient_source_error& e) {
     // A store that an import has closed names this command, and stays closed.
-    if (std::string_view{e.what()}.find("import-etcd") != std::string_view::npos)
+    if (std::string_view{e.what()}.contains("import-etcd"))
       throw;
     import_source patient{options_};
     patient.has_responded_ = has_responded_;
@@ -120,7 +120,7 @@ void import_source::fail(std::int64_t grpc_code, const std::string& message) {
   // CANCELLED, UNKNOWN, DEADLINE_EXCEEDED, RESOURCE_EXHAUSTED, ABORTED, INTERNAL and UNAVAILABLE: a member
   // that stops or is overloaded gives any of them, depending on where the request is.
   constexpr std::array<std::int64_t, 7> transient_codes{grpc_cancelled, 2, 4, 8, 10, 13, 14};
-  const auto mentions = [&](const char* text) { return message.find(text) != std::string::npos; };
+  const auto mentions = [&](const char* text) { return message.contains(text); };
   const auto text = name() + " reports: " + message;
   if (mentions("has been compacted"))
     throw history_lost{text};

@@ -102,7 +102,7 @@ void import_target::refresh() {
 void import_target::check(const reply& response) {
   if (response.status == 200)
     return;
-  if (response.body.find("does not know this command") != std::string::npos)
+  if (response.body.contains("does not know this command"))
     throw std::runtime_error{"an import needs feature level 5: upgrade all nodes, then raise the level"};
   const auto step = state_.step();
   if (error_code_of(response) == "precondition_failed")

@@ -45,7 +45,7 @@ void read_wait(const nlohmann::json& shard, shard_info& out) {
   } else {
     out.waits_for = wait_in_released_text(out.why);
     out.restoring = out.why.starts_with(restoring_words);
-    out.lost = out.why.find("forced recovery") != std::string::npos;
+    out.lost = out.why.contains("forced recovery");
   }
 }
 

@@ -34,8 +34,7 @@ endpoints kubernetes_api(std::chrono::milliseconds timeout) {
   credentials account;
   account.ca = service_account_path("ca.crt");
   account.authorization = "Bearer " + service_account_value("token");
-  return {"https://" + (host.find(':') == std::string::npos ? host : "[" + host + "]") + ":" + port, timeout,
-          account};
+  return {"https://" + (host.contains(':') ? "[" + host + "]" : host) + ":" + port, timeout, account};
 }
 
 std::runtime_error secret_error(const std::string& name, const std::string& action, const reply& response) {
@@ -67,7 +66,7 @@ file_set kubernetes_secrets::read(const std::string& name) {
   const auto data = parse_object(seen_[name]).value("data", nlohmann::json::object());
   for (auto entry = data.begin(); entry != data.end(); ++entry) {
     auto content = encoding::from_base64(entry->get<std::string>());
-    if (!content || entry.key().find('/') != std::string::npos)
+    if (!content || entry.key().contains('/'))
       throw std::runtime_error{"the Secret " + name + " has the invalid entry " + entry.key()};
     files[entry.key()] = *std::move(content);
   }

@@ -62,7 +62,7 @@ std::string log_value(std::string text) {
     throw std::invalid_argument{"the value must be JSON or UTF-8 text; store other bytes with quorate put"};
   std::string problem = "it contains a zero byte";
   try {
-    if (text.find('\0') == std::string::npos && !json::parse(text).is_discarded())
+    if (!text.contains('\0') && !json::parse(text).is_discarded())
       return text;
   } catch (const json::exception& e) {
     problem = e.what();

@@ -61,7 +61,7 @@ std::string read_new_password(const std::string& file) {
     if (prompt_without_echo("Repeat it: ") != password)
       throw std::invalid_argument{"the passwords differ; nothing was changed"};
   }
-  if (password.empty() || !is_valid_utf8(password) || password.find('\0') != std::string::npos)
+  if (password.empty() || !is_valid_utf8(password) || password.contains('\0'))
     throw std::invalid_argument{"the password must be one line of UTF-8 text, and not empty"};
   return password;
 }

@@ -93,7 +93,7 @@ steady_clock::time_point warn_without_majority(endpoints& cluster, progress_line
 request resumable_change(const invocation& args, request change) {
   // The node responds with 202 well before this client would give up on it.
   const auto slice = std::clamp<std::uint64_t>(args.number("--timeout") / 2, 1, 2'500);
-  change.target.append(change.target.find('?') == std::string::npos ? "?" : "&")
+  change.target.append(change.target.contains('?') ? "&" : "?")
       .append("timeout_ms=")
       .append(std::to_string(slice));
   // Repeating a change resumes it. That is also the only way to follow it on nodes that report no change ID.

@@ -98,7 +98,7 @@ json current_grants(const invocation& args, std::uint64_t omitted = 0) {
     if (++number != omitted)
       grants.push_back(simplified_grant(grant));
   // Writing it back would move the boundary of a range.
-  if (grants.dump().find(replacement_character) != std::string::npos)
+  if (grants.dump().contains(replacement_character))
     throw std::runtime_error{
         "the role " + args.text("name") +
         " has a key range that is not UTF-8: replace all its grants with quorate role set"};

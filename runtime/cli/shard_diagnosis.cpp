@@ -130,7 +130,7 @@ public:
       if (const auto why = text_of(node.view.at("shard_capacity"), "why"); !why.empty())
         warn("shard_capacity", name, name + " " + why,
              // Nodes up to version 0.5 lack the field.
-             node.view.at("shard_capacity").value("lacks_open_files", why.find("ulimit") != std::string::npos)
+             node.view.at("shard_capacity").value("lacks_open_files", why.contains("ulimit"))
                  ? "Raise its limit on open files and restart it, or add nodes."
                  : "Free or enlarge its disk, or add nodes.");
     if (const auto kept =

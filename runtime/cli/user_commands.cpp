@@ -76,7 +76,7 @@ std::vector<std::string> role_names(const invocation& args, const std::string& n
   static_cast<void>(args.utf8(name));
   std::vector<std::string> names;
   for (const auto& word : args.list(name)) {
-    const auto is_one = word.find(',') != std::string::npos && role_exists(args, word);
+    const auto is_one = word.contains(',') && role_exists(args, word);
     for (auto& role : split_words(word, is_one ? "" : ","))
       names.push_back(std::move(role));
   }

@@ -186,7 +186,7 @@ int run_workflow_retry(const invocation& args) {
 
 /// Whether the nodes that may answer run different programs.
 bool endpoints_differ_in_program(const common& settings) {
-  if (settings.nodes.find(',') == std::string::npos)
+  if (!settings.nodes.contains(','))
     return false;
   std::set<std::string> programs;
   for (const auto& node : survey_cluster(settings))

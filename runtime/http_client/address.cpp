@@ -44,7 +44,7 @@ address parse_address(std::string_view text) {
     out.scheme = url_scheme::https;
   else if (remove_scheme(rest, "http://"))
     out.scheme = url_scheme::http;
-  else if (rest.find("://") != std::string_view::npos)
+  else if (rest.contains("://"))
     throw invalid("a URL must start with https:// or http://");
   if (rest.ends_with('/'))
     rest.remove_suffix(1);
@@ -52,14 +52,12 @@ address parse_address(std::string_view text) {
     throw invalid("remove " + std::string{rest.substr(path)});
 
   std::string authority{rest};
-  if (out.scheme != url_scheme::unspecified &&
-      (rest.ends_with(']') || rest.find(':') == std::string_view::npos))
+  if (out.scheme != url_scheme::unspecified && (rest.ends_with(']') || !rest.contains(':')))
     authority += out.scheme == url_scheme::https ? ":443" : ":80";
   const auto parts = split_endpoint(authority);
   if (!parts || parts->first.empty())
-    throw invalid(authority.find(':') == std::string::npos
-                      ? "it must be host:port"
-                      : "it must be host:port, with a port from 1 to 65535");
+    throw invalid(authority.contains(':') ? "it must be host:port, with a port from 1 to 65535"
+                                          : "it must be host:port");
   // A name stays a name, even "localhost": certificates and proxies tell it from its address.
   auto host = host_name(parts->first);
   if (!host)
@@ -91,7 +89,7 @@ std::string percent_encoded(std::string_view text) {
   for (const auto c : text) {
     const auto byte = static_cast<unsigned char>(c);
     if ((byte >= '0' && byte <= '9') || (byte >= 'A' && byte <= 'Z') || (byte >= 'a' && byte <= 'z') ||
-        std::string_view{"-._~"}.find(c) != std::string_view::npos) {
+        std::string_view{"-._~"}.contains(c)) {
       out += c;
     } else {
       out += '%';

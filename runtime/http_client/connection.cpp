@@ -47,7 +47,7 @@ milliseconds time_until(steady_clock::time_point deadline) {
 
 std::string serialized_head(const request& what, const address& server) {
   const auto check = [](const std::string& text, std::string_view forbidden, const std::string& part) {
-    if (text.find_first_of(forbidden) != std::string::npos || text.find('\0') != std::string::npos)
+    if (text.find_first_of(forbidden) != std::string::npos || text.contains('\0'))
       throw aborted{error::kind::protocol, "the request's " + part + " contains an invalid character"};
   };
   check(what.method + what.target, " \r\n", "target");
@@ -123,8 +123,8 @@ aborted tls_expected() {
 
 /// Recognizes the replies of a node and of nginx to plain HTTP on a TLS port.
 bool asks_for_tls(const response& r) {
-  return r.status == 400 && (r.body.find(R"("error":"tls_required")") != std::string::npos ||
-                             r.body.find("plain HTTP request was sent to HTTPS port") != std::string::npos);
+  return r.status == 400 && (r.body.contains(R"("error":"tls_required")") ||
+                             r.body.contains("plain HTTP request was sent to HTTPS port"));
 }
 
 }  // namespace

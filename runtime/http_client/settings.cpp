@@ -148,7 +148,7 @@ credentials read_curl_config(const std::string& file) {
       out.crl = located(value(), file, source);
     } else if (name == "user" || name == "-u") {
       out.user = value();
-      if (out.user.find(':') == std::string::npos)
+      if (!out.user.contains(':'))
         throw std::invalid_argument{source + ": credentials must have the form user:password"};
     } else if (name == "oauth2-bearer") {
       out.token = checked_token(value(), source);

@@ -33,7 +33,7 @@ constexpr std::string_view remedy_for_two_histories =
 
 fence_kind kind_of_fence(std::string_view fence) {
   const auto says = [cause = fence.substr(0, fence.find(". "))](std::string_view words) {
-    return cause.find(words) != std::string_view::npos;
+    return cause.contains(words);
   };
   return fence.empty()                   ? fence_kind::none
          : says("is an old copy")        ? fence_kind::old_copy

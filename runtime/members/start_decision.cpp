@@ -162,8 +162,7 @@ private:
   /// The node that a new --join names may have a later history. Without it, this one would run its own.
   [[nodiscard]] std::optional<start_decision> wait_for_loading_target() const {
     const auto target = std::ranges::find_if(peers_, &peer_report::is_join_target);
-    if (self_.join_is_spent || flags_.join.find(',') != std::string::npos || target == peers_.end() ||
-        !target->is_loading)
+    if (self_.join_is_spent || flags_.join.contains(',') || target == peers_.end() || !target->is_loading)
       return std::nullopt;
     return start_decision{.what = action::wait,
                           .reason = "waiting to join: " + target->name + " is loading its data",
@@ -193,7 +192,7 @@ private:
       return true;
     // A node that once joined through the recovered one is started with the same address again. But nobody has decided
     // anything if the flag lists several nodes, or if the start or the restore has happened by itself.
-    const auto is_repeated_request = flags_.join.find(',') == std::string::npos && !flags_.is_unattended &&
+    const auto is_repeated_request = !flags_.join.contains(',') && !flags_.is_unattended &&
                                      !has_origin(later.lineage(), automatic_restore);
     return later.has_join_target && (!self_.join_is_spent || is_repeated_request);
   }

@@ -21,8 +21,7 @@ std::string crypt_with(const char* setting, const secret_text& password) {
 }  // namespace
 
 bool fits_bcrypt(const secret_text& password) {
-  return password.reveal().size() <= bcrypt_password_bytes_max &&
-         password.reveal().find('\0') == std::string_view::npos;
+  return password.reveal().size() <= bcrypt_password_bytes_max && !password.reveal().contains('\0');
 }
 
 std::string bcrypt_hash(const secret_text& password, unsigned cost) {
@@ -32,8 +31,7 @@ std::string bcrypt_hash(const secret_text& password, unsigned cost) {
 }
 
 bool bcrypt_matches(const std::string& hash, const secret_text& password) {
-  return equal_secrets(crypt_with(hash.c_str(), password), hash) &&
-         password.reveal().find('\0') == std::string_view::npos;
+  return equal_secrets(crypt_with(hash.c_str(), password), hash) && !password.reveal().contains('\0');
 }
 
 }  // namespace quorate

@@ -50,7 +50,7 @@ node_spec with_reachable_binds(const cluster_spec& spec, node_spec self, node_lo
     // The peers' names may resolve only later.
     const auto has_remote_peers =
         peer->empty() ? spec.nodes.size() > 1 && own == debian_own_address : !is_loopback(*peer);
-    const std::string wildcard = peer->find(':') == std::string::npos ? "0.0.0.0" : "::";
+    const std::string wildcard = peer->contains(':') ? "::" : "0.0.0.0";
     const auto cause = host + " resolves to " + own + " here, which other machines cannot reach; ";
     const auto setting = key + " = \"" + endpoint(wildcard, port) + "\"";
     // A name that the peers do not use may be meant for this machine only.

@@ -144,7 +144,7 @@ std::unique_ptr<start_mode> native_start() {
 }
 
 bool may_run_own_history(const running_node_setup& setup) {
-  return setup.join.empty() || setup.join.find(',') != std::string::npos;
+  return setup.join.empty() || setup.join.contains(',');
 }
 
 }  // namespace quorate

@@ -83,8 +83,7 @@ status restore_from(const std::string& source, const booted_node& node, const ru
 status check_restore_syntax(const std::string& source) try {
   if (backups::is_s3_url(source))
     backups::check_s3_url(source);
-  else if (std::error_code ignored;
-           source.find("://") != std::string::npos && !std::filesystem::exists(source, ignored))
+  else if (std::error_code ignored; source.contains("://") && !std::filesystem::exists(source, ignored))
     return failure{errc::bad_config,
                    "the source of a restore must be a file, a directory or s3://BUCKET/PREFIX"};
   return std::nullopt;

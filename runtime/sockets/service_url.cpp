@@ -34,8 +34,7 @@ std::optional<service_url> parse_service_url(std::string_view text) {
   }
   rest.remove_suffix(rest.ends_with('/') ? 1 : 0);
   const auto parts = split_host_port(rest);
-  if ((scheme != "http" && scheme != "https") || !parts ||
-      parts->bracketed != (parts->host.find(':') != std::string_view::npos))
+  if ((scheme != "http" && scheme != "https") || !parts || parts->bracketed != parts->host.contains(':'))
     return std::nullopt;
   auto host = ip_address(parts->host.empty() ? "0.0.0.0" : parts->host);
   if (!host)

@@ -26,7 +26,7 @@ bool has_variable(const std::string& path, value_kind kind, std::string_view tex
   if (constexpr std::string_view scheme = "http://";
       path == "cluster.observe.traces" && text.starts_with(scheme))
     text = text.substr(0, text.find('/', scheme.size()));
-  return text.find("${") != std::string_view::npos;
+  return text.contains("${");
 }
 
 /// Whether the key takes "auto" besides a number. Its reader checks the text.

@@ -26,7 +26,7 @@ std::optional<std::string> origin_authority(std::string_view text, std::uint16_t
   auto host = text == "localhost" ? std::optional{std::string{text}} : ip_address(text);
   if (!host)
     host = host_name(text);
-  if (!host || bracketed != (host->find(':') != std::string::npos))
+  if (!host || bracketed != host->contains(':'))
     return std::nullopt;
   return (bracketed ? '[' + *host + ']' : *host) + (port == default_port ? "" : ':' + std::to_string(port));
 }
@@ -37,7 +37,7 @@ std::string normalize_origin(std::string& text) {
   text.erase(text.find_last_not_of(' ') + 1);
   for (auto& c : text)
     c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  if (text.find('*') != std::string::npos)
+  if (text.contains('*'))
     return R"(has a wildcard; list each origin, such as "https://app.example.com")";
   if (text == "null" || text.starts_with("file:"))
     return "would admit sandboxed pages of any site; serve the page over HTTP and list its origin";

@@ -96,16 +96,14 @@ std::size_t shard_directory::count() const {
 }
 
 std::size_t shard_directory::count_set_aside() const {
-  const auto is_set_aside = [](const std::string& name) {
-    return name.find(set_aside_mark) != std::string::npos;
-  };
+  const auto is_set_aside = [](const std::string& name) { return name.contains(set_aside_mark); };
   return entries_named(path_, is_set_aside).size();
 }
 
 void shard_directory::remove_leftovers() const {
   // RocksDB appends ".tmp" to the name of an unfinished checkpoint.
   const auto is_leftover = [](const std::string& name) {
-    return name.ends_with(erased_extension) || name.find(clone_mark) != std::string::npos;
+    return name.ends_with(erased_extension) || name.contains(clone_mark);
   };
   std::error_code ignored;
   for (const auto& folder : entries_named(path_, is_leftover))

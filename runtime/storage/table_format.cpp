@@ -66,8 +66,7 @@ bool is_unsupported_format(const rocksdb::Status& s) {
                                "Unsupported compression",           "not supported in this build",
                                "is not linked with the binary",     "uses a future feature"};
   const auto text = s.ToString();
-  return std::ranges::any_of(phrases,
-                             [&](const char* phrase) { return text.find(phrase) != std::string::npos; });
+  return std::ranges::any_of(phrases, [&](const char* phrase) { return text.contains(phrase); });
 }
 
 failure unsupported_format(const std::string& finding) {

@@ -46,8 +46,7 @@ status use_cipher_suites(SSL_CTX* context, const std::vector<std::string>& names
     const auto standard = name.ends_with("_POLY1305") ? name + "_SHA256" : name;
     const std::string_view own = OPENSSL_cipher_name(standard.c_str());
     // OpenSSL may be built without these, and then never chooses them.
-    const auto is_obsolete =
-        name.find("_3DES_") != std::string::npos || name.find("_RC4_") != std::string::npos;
+    const auto is_obsolete = name.contains("_3DES_") || name.contains("_RC4_");
     if (own == "(NONE)" && !is_obsolete)
       return failure{errc::bad_config, "--cipher-suites: " + quoted(name) + " is not a known cipher suite"};
     // As in etcd, the suites of TLS 1.3 cannot be restricted.

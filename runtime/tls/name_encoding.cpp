@@ -15,8 +15,7 @@ namespace {
 std::string encoded_except(std::string_view name, std::string_view kept) {
   std::string out;
   for (const auto& c : name)
-    if ((c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-        kept.find(c) != std::string_view::npos)
+    if ((c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || kept.contains(c))
       out += c;
     else
       out += "%" + encoding::to_hex({&c, 1});

@@ -181,7 +181,7 @@ actor_batch::command_type actor_batch::describe(std::string_view actor, std::str
 const actor_batch::command_type& actor_batch::look_up(const actor_envelope& envelope) {
   const auto [entry, is_new] = types_.try_emplace({envelope.actor, envelope.message_name});
   // With a slash, the name could be that of an internal message's feature.
-  if (is_new && envelope.actor.find('/') == std::string_view::npos && !envelope.message_name.starts_with('/'))
+  if (is_new && !envelope.actor.contains('/') && !envelope.message_name.starts_with('/'))
     entry->second = describe(
         envelope.actor, envelope.message_name,
         actor_features::version_of(state_, actor_features::command(envelope.actor, envelope.message_name)));

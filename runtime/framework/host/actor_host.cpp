@@ -20,9 +20,9 @@ std::string describe_feature(std::string_view feature, std::uint32_t version, bo
   const auto slash = feature.find_first_of("/@");
   const auto actor = "the actor " + quoted(feature.substr(0, slash));
   if (slash != std::string_view::npos && feature[slash] == '@')
-    return (feature.find(':') == std::string_view::npos ? "the keyspace " : "the rule ") +
-           quoted(feature.substr(slash + 1)) + " for " + actor;
-  if (feature.find("//") != std::string_view::npos)
+    return (feature.contains(':') ? "the rule " : "the keyspace ") + quoted(feature.substr(slash + 1)) +
+           " for " + actor;
+  if (feature.contains("//"))
     return "the internal message " + quoted(feature.substr(slash + 2)) + " of " + actor;
   if (slash == std::string_view::npos)
     return has_older ? "version " + std::to_string(version) + " of " + actor : actor;
@@ -279,7 +279,7 @@ std::optional<std::vector<access_need>> actor_host::revised_needs(const command_
 std::vector<access_need> actor_host::needs_to_ask(std::string_view request) const {
   if (request.starts_with(effects_request_tag) && !request.starts_with(last_event_query))
     return {{access_verb::admin}};
-  if (request.starts_with(last_event_query) && request.find('/') != std::string_view::npos)
+  if (request.starts_with(last_event_query) && request.contains('/'))
     return {access_need::key(access_verb::read, request.substr(last_event_query.size()))};
   if (request == lease_request_tag)
     return {{access_verb::observe}};

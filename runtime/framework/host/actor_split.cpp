@@ -189,7 +189,7 @@ void prune_effect_row(machine_state& rows, effect_tables& tables, const group_lo
   } else if (table == effect_rows::fence) {
     // Every shard keeps a fence without a key, because a stale singleton may address any of them.
     const auto owner = rest.substr(rest.find('/') + 1);
-    if (owner.find('/') != std::string_view::npos && shard_of(owner, at.shards) != at.shard)
+    if (owner.contains('/') && shard_of(owner, at.shards) != at.shard)
       rows.erase(key);
   } else if (table == effect_rows::timer) {
     const auto timer = effect_rows::parse<effect_wire::Letter>(row);

@@ -63,8 +63,7 @@ bool read_job_state(const nlohmann::json& from, effect_wire::JobState& job) {
 /// Reads the body of a request for a lease. Returns whether it is valid.
 bool read_job_report(std::string_view body, effect_wire::Request::Consume& consume) {
   // Programs for earlier releases may send anything else.
-  if (body.find(R"("jobs")") == std::string_view::npos &&
-      body.find(R"("set_aside")") == std::string_view::npos)
+  if (!body.contains(R"("jobs")") && !body.contains(R"("set_aside")"))
     return true;
   const auto report = nlohmann::json::parse(body, nullptr, false);
   const auto jobs = report.find("jobs");

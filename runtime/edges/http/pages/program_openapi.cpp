@@ -19,8 +19,7 @@ namespace {
 std::string path_segment_of(std::string_view name) {
   std::string segment;
   for (const auto c : name)
-    if (std::isalnum(c, std::locale::classic()) ||
-        std::string_view{"-._~:"}.find(c) != std::string_view::npos)
+    if (std::isalnum(c, std::locale::classic()) || std::string_view{"-._~:"}.contains(c))
       segment += c;
     else
       segment += '%' + encoding::to_hex({&c, 1});
@@ -49,7 +48,7 @@ openapi_json parameters_of(const typed_operation& typed, const std::string& path
   auto kept = openapi_json::array();
   for (const auto& parameter : all) {
     const auto name = parameter.value("name", "");
-    if (parameter.value("in", "") == "path" ? path.find('{' + name + '}') != std::string::npos
+    if (parameter.value("in", "") == "path" ? path.contains('{' + name + '}')
                                             : std::ranges::count(typed.dropped_parameters, name) == 0)
       kept.push_back(parameter);
   }
