@@ -2,6 +2,8 @@
 # The program; the libraries are made of cmake/arrows (cmake/rooms.cmake).
 add_executable(node_runtime main.cpp)
 target_link_libraries(node_runtime PRIVATE quorate::fast_node quorate::program_core)
+# No library calls the program's copy of RocksDB, whose exported names alone take a megabyte.
+target_link_options(node_runtime PRIVATE LINKER:--exclude-libs,librocksdb.a,--gc-sections)
 install(TARGETS node_runtime RUNTIME DESTINATION bin COMPONENT node)
 # Under this name it takes etcd's flags. The link is not on the PATH, where it would replace an installed etcd unasked.
 file(MAKE_DIRECTORY "${CMAKE_CURRENT_BINARY_DIR}/installed")
@@ -13,7 +15,10 @@ target_link_libraries(quorate_command PRIVATE quorate::runtime_cli)
 install(TARGETS quorate_command RUNTIME DESTINATION bin COMPONENT node)
 install(FILES cli/quorate.1 node_runtime.1 DESTINATION share/man/man1 COMPONENT node)
 # The installed programs find the libraries that come with them here, wherever both are moved to. See also cmake/deb.cmake.
-set_target_properties(node_runtime quorate_command PROPERTIES INSTALL_RPATH "$ORIGIN/../lib/quorate")
+# With INSTALL_RPATH, CMake would pad the built programs' path with empty entries, which mean the working directory.
+foreach(program IN ITEMS node_runtime quorate_command)
+  target_link_options(${program} PRIVATE "LINKER:-rpath,$ORIGIN/../lib/quorate")
+endforeach()
 # A CAF of the builder's own may consist of shared libraries, in a place where nobody else can look.
 foreach(part IN ITEMS CAF::core CAF::io)
   get_target_property(kind ${part} TYPE)

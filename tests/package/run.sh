@@ -36,6 +36,10 @@ if ((EUID == 0)); then as_another=(setpriv --reuid=nobody --regid=nogroup --clea
 (cd / && env -i "${as_another[@]}" "$program" --version) || { echo "another user cannot start $program"; exit 1; }
 paths=$(readelf -d "$program" | grep -E 'R(UN)?PATH' || true)
 [[ -z $paths || $paths == *'[$ORIGIN/../lib/quorate]'* ]] || { echo "the installed program looks for libraries in: $paths"; exit 1; }
+if readelf -d "$build"/runtime/{node_runtime,quorate} | grep -E 'R(UN)?PATH.*(\[:|::|:\])'; then
+  echo "a built program looks for libraries in the working directory"
+  exit 1
+fi
 source=$(sed -n 's/^CMAKE_HOME_DIRECTORY:[A-Z]*=//p' "$build/CMakeCache.txt")
 home=${HOME:-$(getent passwd "$EUID" | cut -d: -f6)}
 ((${#home} > 1)) || home=$source
