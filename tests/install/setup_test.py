@@ -199,7 +199,7 @@ class SetupTest(unittest.TestCase):
 
     def test_an_old_tool_is_named_before_anything_is_built(self) -> None:
         compiler = f'[ "$1" != -dumpfullversion ] || {{ echo 15.2.0; exit; }}\nexec {shutil.which("c++")} "$@"'
-        for name, text in [("c++", compiler), ("cmake", "echo cmake version 4.3.9"), ("node", "echo 24.1.0")]:
+        for name, text in [("c++", compiler), ("cmake", "echo cmake version 4.3.9"), ("node", "echo 24.1")]:
             path = self.root / "bin" / name
             path.unlink(missing_ok=True)
             path.write_text(f"#!/bin/sh\n{text}\n")
@@ -207,7 +207,7 @@ class SetupTest(unittest.TestCase):
         errors = self.run_setup(status=1).stderr
         self.assertRegex(errors, "(?s)GCC 16 .* has 15.2.0.*CMake 4.4 .* has 4.3.9.*environment.yml")
         self.assertNotIn("Node.js 26 or later", errors)
-        self.assertRegex(self.run_setup(status=1, QUORATE_TEST_TOOLS="ci").stderr, "Node.js 26 .* has 24.1.0")
+        self.assertRegex(self.run_setup(status=1, QUORATE_TEST_TOOLS="ci").stderr, "Node.js 26 .* has 24.1")
         self.assertEqual(list(self.root.rglob("marker")), [])
 
     def test_only_a_conda_environment_with_the_dependencies_replaces_apt(self) -> None:
