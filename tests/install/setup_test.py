@@ -198,7 +198,7 @@ class SetupTest(unittest.TestCase):
         self.assert_builds_caf(CMAKE_PREFIX_PATH=str(self.root / "old prefix"), QUORATE_SKIP_PACKAGES="1")
 
     def test_an_old_tool_is_named_before_anything_is_built(self) -> None:
-        compiler = f'[ "$1" != -dumpfullversion ] || {{ echo 15.2.0; exit; }}\nexec {shutil.which("c++")} "$@"'
+        compiler = f'[ "$1" != -dumpfullversion ] && exec {shutil.which("c++")} "$@"\necho 15.2.0'
         for name, text in [("c++", compiler), ("cmake", "echo cmake version 4.3.9"), ("node", "echo 24.1")]:
             path = self.root / "bin" / name
             path.unlink(missing_ok=True)
