@@ -5,13 +5,6 @@ include(cmake/require_compiler.cmake)
 
 option(QUORATE_TESTS "Build the tests, the benchmarks and the samples" ${PROJECT_IS_TOP_LEVEL})
 option(QUORATE_INSTALL "Generate install rules" ${PROJECT_IS_TOP_LEVEL})
-# Other compilers have other warnings, which must not stop a user's build.
-set(quorate_werror_default OFF)
-if("${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}" MATCHES "^GNU 16\\.")
-  set(quorate_werror_default ${PROJECT_IS_TOP_LEVEL})
-endif()
-option(QUORATE_WERROR "Treat compiler warnings as errors" ${quorate_werror_default})
-
 option(QUORATE_FUZZ "Build nothing but the targets for libFuzzer; needs clang: see tests/fuzz/run.sh" OFF)
 
 # Installed headers must also compile as C++20: see quorate_set_usage.
@@ -73,6 +66,12 @@ add_compile_options("-ffile-prefix-map=${PROJECT_SOURCE_DIR}=." "-ffile-prefix-m
 
 # Other people's headers come from imported targets, which CMake treats as SYSTEM.
 add_compile_options(-Wall -Wextra -Wconversion)
+# Other compilers and libraries than those of CI cause other warnings, which must not stop a user's build.
+set(quorate_werror_default OFF)
+if("${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}" MATCHES "^GNU 16[.]" AND RocksDB_VERSION MATCHES "^7[.]8[.]")
+  set(quorate_werror_default ${PROJECT_IS_TOP_LEVEL})
+endif()
+option(QUORATE_WERROR "Treat compiler warnings as errors" ${quorate_werror_default})
 if(QUORATE_WERROR)
   add_compile_options(-Werror)
 endif()
