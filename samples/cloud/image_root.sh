@@ -42,7 +42,7 @@ while read -r library; do
     # dpkg knows a library under /lib or /usr/lib, depending on the package.
     patterns+=("*${library#/usr}")
   fi
-done < <(sed -n 's/.* => \(.*\) (0x.*/\1/p' <<<"$linked")
+done < <(sed -n 's/.* => \(.*\) (0x.*/\1/p' <<<"$linked" | awk '!seen[$0]++')
 # dpkg-query names any library that belongs to no package, and so has no licence here.
 for package in ca-certificates $(dpkg-query --search "${patterns[@]}" | sed -n 's/^\([^ ]*\): .*/\1/p' | sort -u); do
   add_notices "$package"
