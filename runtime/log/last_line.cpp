@@ -228,6 +228,12 @@ void end_process(std::string_view why, std::string_view detail) noexcept {
   ::_exit(could_not_go_on);
 }
 
+void replace_process(const char* program, char* const* arguments, char* const* environment) noexcept {
+  claim_the_end();
+  ::execve(program, arguments, environment);
+  ending = 0;
+}
+
 void say_last(std::string_view line, line_form form) noexcept {
   say(line, {}, form);
 }

@@ -15,6 +15,10 @@ void last_lines_to(int descriptor, std::string_view node) noexcept;
 /// and may be called by a signal handler. Waits a moment for what the log has still to write, never for ever.
 [[noreturn]] void end_process(std::string_view why, std::string_view detail = {}) noexcept;
 
+/// Calls `execve`. From then on, other threads that would end the process wait, as they do for `end_process`: during an `execve`,
+/// the kernel refuses to create their threads. Returns only if it fails, and the caller must then end the process.
+void replace_process(const char* program, char* const* arguments, char* const* environment) noexcept;
+
 /// Says `line`, in the form of a start that has failed ("node_runtime: …") or as a line of the log, behind what
 /// the log has still to write and whatever its level is. Control characters become "?".
 enum class line_form : bool { of_program, of_log };

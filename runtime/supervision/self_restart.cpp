@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/supervision/self_restart.hpp"
 
+#include "runtime/log/last_line.hpp"
+
 #include <fcntl.h>
 #include <sys/prctl.h>
 #include <unistd.h>
@@ -73,7 +75,8 @@ void restart_process() {
   ::dup2(first.standard_error, STDERR_FILENO);
   // In case a library has opened a descriptor without this flag.
   ::close_range(STDERR_FILENO + 1, ~0U, CLOSE_RANGE_CLOEXEC);
-  ::execve(program.c_str(), null_terminated(first.arguments).data(), null_terminated(environment).data());
+  replace_process(program.c_str(), null_terminated(first.arguments).data(),
+                  null_terminated(environment).data());
 }
 
 }  // namespace quorate

@@ -11,7 +11,8 @@ void prepare_self_restart();
 [[nodiscard]] unsigned self_restarts();
 
 /// Executes the same program with the same arguments under the same process ID. To the data directory and to peers this is
-/// a crash. May be called from any thread, but by one at a time. Returns only if it fails.
+/// a crash. May be called from any thread, but by one at a time. Returns only if it fails, and the caller must then
+/// end the process.
 void restart_process();
 
 }  // namespace quorate
