@@ -71,6 +71,7 @@ struct cluster_access::registry {
   prng seeds{1};
   /// By keyspace, name and signatures.
   std::map<std::tuple<std::string, std::string, std::set<std::string>>, caf::actor> handles;
+  bool keeps_handles = true;
   std::vector<caf::actor_addr> simulated_receivers;  ///< of events, in a test_cluster
 };
 
@@ -109,7 +110,12 @@ void cluster_access::disconnect() {
         receiver->set_default_handler(caf::drop);
   if (registry_->connection)
     registry_->connection->close();
+  release_handle_actors();
+}
+
+void cluster_access::release_handle_actors() {
   const std::lock_guard lock{registry_->mutex};
+  registry_->keeps_handles = false;
   registry_->handles.clear();
 }
 
@@ -133,7 +139,8 @@ caf::actor cluster_access::find_or_spawn(const std::string& name, std::set<std::
                                          std::vector<handle_operation> operations,
                                          const std::string& keyspace) {
   const std::lock_guard lock{registry_->mutex};
-  auto& handle = registry_->handles[{keyspace, name, signatures}];
+  caf::actor unshared;
+  auto& handle = registry_->keeps_handles ? registry_->handles[{keyspace, name, signatures}] : unshared;
   if (!handle)
     handle = spawn_handle(
         system_, {.connection = registry_->connection,
@@ -164,7 +171,8 @@ caf::actor cluster_access::find_or_spawn_pool(const std::string& name, std::set<
     kind += operation.is_idempotent ? 'i' : '-';
   const std::lock_guard lock{registry_->mutex};
   caf::actor unshared;
-  auto& handle = stop.stop_possible() ? unshared : registry_->handles[{kind, name, signatures}];
+  const auto is_shared = registry_->keeps_handles && !stop.stop_possible();
+  auto& handle = is_shared ? registry_->handles[{kind, name, signatures}] : unshared;
   if (!handle)
     handle = spawn_handle(system_, {.connection = registry_->connection,
                                     .operations = std::move(operations),

@@ -432,6 +432,8 @@ protected:
                std::uint64_t seed = 0);
   /// Closes the backend. A subclass calls it before it stops its nodes.
   void disconnect();
+  /// Drops the references to its handles, and keeps none to later ones. From then on it may be destroyed after the actor system.
+  void release_handle_actors();
   /// Throws std::logic_error in a callback that the response would have to wait for.
   void check_may_block() const;
   [[nodiscard]] const std::string& default_keyspace() const;

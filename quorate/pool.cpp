@@ -17,6 +17,7 @@ public:
   explicit instance_access(const pool_resources& pool) : cluster_access(*pool.system) {
     connect(pool.connect(), {.keyspace = pool.keyspace}, pool.seed);
   }
+  using cluster_access::release_handle_actors;
 };
 
 caf::error error_of_exception(std::exception_ptr& thrown) {
@@ -79,7 +80,11 @@ void detail::guard_calls(caf::behavior& behavior, std::shared_ptr<instance_state
 
 cluster_access& instance_context::cluster() const {
   auto& pool = *state_->shared;
-  std::call_once(pool.connected, [&] { pool.access = std::make_shared<instance_access>(pool); });
+  std::call_once(pool.connected, [&] {
+    const auto access = std::make_shared<instance_access>(pool);
+    pool.access = access;
+    pool.on_close([access] { access->release_handle_actors(); });
+  });
   return *static_cast<instance_access*>(pool.access.get());
 }
 

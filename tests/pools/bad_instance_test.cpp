@@ -170,8 +170,6 @@ TEST_CASE("while the only node stops, its pools can still call each other") {
   cluster.stop(1);
   CHECK(cluster.now() - began < 2s);
   CHECK(outcome_of(outer.get()) == "ok");
-  // A context that has called the cluster must not outlive the actor system.
-  log->instances.clear();
 }
 
 TEST_CASE("singletons spread evenly, also after a crash, and do not move for a node that returns") {

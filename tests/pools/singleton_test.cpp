@@ -14,8 +14,6 @@ struct singleton_fixture {
   explicit singleton_fixture(const test_options& settings = {}, const pool_options& options = {})
       : cluster{settings, ledger_actor(), make_singleton<worker>("worker", worker_function(log), options),
                 make_pool<worker>("helpers", worker_function(helpers))} {}
-  /// A context that has called the cluster must not outlive the actor system.
-  ~singleton_fixture() { log->instances.clear(); }
 
   [[nodiscard]] std::ptrdiff_t valid_instances() const {
     return std::ranges::count_if(log->instances, &instance_context::lease_valid);

@@ -56,8 +56,6 @@ struct keyed_fixture {
                 make_virtual_actors<keyed>("keyed", keyed_function(log), options)} {
     cluster.run_for(4s);
   }
-  /// A context that has called the cluster must not outlive the actor system.
-  ~keyed_fixture() { log->instances.clear(); }
 
   Done look(const std::string& key) { return value_of(cluster.call(keys, Lookup{key})); }
   [[nodiscard]] std::ptrdiff_t valid_instances() const {

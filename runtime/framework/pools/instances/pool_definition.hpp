@@ -20,6 +20,7 @@ namespace quorate {
 class backend;
 
 /// What the instances of one pool on one node share.
+/// Invariant: once closed, it keeps no running actor alive, because the program may keep a context for longer than the actor system.
 struct pool_resources {
   std::string pool;
   std::string node;
@@ -28,10 +29,21 @@ struct pool_resources {
   std::uint64_t seed = 0;  ///< of the handles; 0: a random one
   /// Opens a session with the node, as the pool's user.
   std::function<std::shared_ptr<backend>()> connect;
-  std::function<time_point()> now;  ///< on the clock of leases and deadlines; thread-safe
+  /// On the clock of leases and deadlines, all of which have passed once the node has stopped. Thread-safe.
+  std::function<time_point()> now;
 
   std::once_flag connected;
   std::shared_ptr<void> access;  ///< made by the first instance_context::cluster
+
+  /// Has `release` called by `close`, or at once if that has happened. From any thread, but only once.
+  void on_close(std::function<void()> release);
+  /// The supervisor calls it when the node has stopped.
+  void close();
+
+private:
+  std::mutex mutex_;  ///< guards the next two
+  std::function<void()> release_;
+  bool is_closed_ = false;
 };
 
 /// What an instance shares with its supervisor.

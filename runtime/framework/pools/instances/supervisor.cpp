@@ -66,6 +66,8 @@ public:
     budgets_.clear();
     calls_.clear();
     workers_.clear();
+    for (const auto& [pool, shared] : resources_)
+      shared->close();
     resources_.clear();
     abandoned_.clear();
     // An instance_context refers to this actor, and a pool's function may keep one.
@@ -189,7 +191,10 @@ private:
       shared->system = &system();
       shared->keyspace = setup_.keyspace;
       shared->seed = setup_.seed == 0 ? 0 : prng{setup_.seed + key.pool}.next() | 1U;
-      shared->now = [to_lease = setup_.lease_clock, &time = clock()] {
+      shared->now = [to_lease = setup_.lease_clock, is_closed = setup_.is_closed, &time = clock()] {
+        // The clock may have been destroyed with the actor system.
+        if (*is_closed)
+          return time_point::max();
         return to_lease(std::chrono::duration_cast<time_point>(time.now().time_since_epoch()));
       };
       // Weak references, because the supervisor owns this function.
@@ -434,8 +439,8 @@ private:
     state->key = std::move(start.key);
     state->token = term.definition->is_singleton || pool.is_virtual ? key.term + start.token_offset : 0;
     // The state owns this function and the resources.
-    state->has_lease = [until = term.valid_until, is_closed = setup_.is_closed, &shared = *state->shared] {
-      return !*is_closed && shared.now() < until->load();
+    state->has_lease = [until = term.valid_until, &shared = *state->shared] {
+      return shared.now() < until->load();
     };
     state->on_started = [to = inbox(), key, id] { to.push(instance_started{key, id}); };
     auto& instance = term.instances[id.serial] = {nullptr, state};
