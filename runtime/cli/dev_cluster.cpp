@@ -241,8 +241,8 @@ void dev_cluster::print_instructions(bool as_json, const std::string& example,
           ".\n\n" + rows + "\nData and logs: " + escaped(directory_.path().string()) +
           "\nWeb console: " + url_of(nodes_.front().http_port) + "/console/\netcd API: " + etcd_urls +
           "\nTo connect from another terminal:\n\n  export QUORATE_ENDPOINTS=" + urls +
-          (tls_ ? " QUORATE_CURL_CONF=" + shell_word(config) : "") + "\n  " + example +
-          "\n\nPress Ctrl-C to stop it.\n");
+          (tls_ ? " QUORATE_CURL_CONF=" + shell_word(config) : "\n  unset QUORATE_CURL_CONF") + "\n  " +
+          example + "\n\nPress Ctrl-C to stop it.\n");
   }
   flush_output();
 }

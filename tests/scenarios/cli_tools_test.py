@@ -105,6 +105,8 @@ class Dev(unittest.TestCase):
                 self.assertIn(b"etcdserver", connection.getresponse().read())
             os.kill(nodes[0], signal.SIGKILL)
             terminal.type_after(b"n1 has exited", b"")
+            # The quick start exports credentials for its own cluster, which this one would not accept.
+            self.assertRegex(screen, r"export QUORATE_ENDPOINTS=\S+\s+unset QUORATE_CURL_CONF\s")
             endpoints = re.search(r"export QUORATE_ENDPOINTS=(\S+)", screen)[1]
             self.assertEqual(quorate("put", "k", "v", "--timeout=60s", QUORATE_ENDPOINTS=endpoints).stdout,
                              b"2\n")
