@@ -126,10 +126,10 @@ build_revision() {
     sed -Ei 's/number\(r\.cpu_(seconds|servers|client), [23]\)/number(r.cpu_\1, 5)/' \
       "$place"/tests/bench/{compare,client_load}.cpp
   fi
-  # By itself: it may want another CAF than we do.
-  env -u QUORATE_CAF_PREFIX -u CMAKE_PREFIX_PATH bash -c '
-    cd "$1" && . cmake/setup.sh && cmake --preset release >/dev/null &&
-      cmake --build --preset release --target node_runtime compare client_load' build "$place" >&2 ||
+  bash -c '
+    cd "$1" && . "$2" && cmake --preset release >/dev/null &&
+      cmake --build --preset release --target node_runtime compare client_load
+    ' build "$place" "$PWD/tests/released/environment.sh" >&2 ||
     { echo "run.sh: $1 does not build" >&2; exit 1; }
   other=$place/build/release
 }
