@@ -20,16 +20,17 @@ namespace {
 using namespace quorate;
 using namespace quorate::testing;
 
-constexpr unsigned restarts = 40;
+constexpr unsigned restarts = 60;
+constexpr int creating_threads = 8;
 
 /// Returns the exit code and the stderr of a child's test case.
-std::pair<int, std::string> outcome_of(const std::string& test_case) {
+std::string outcome_of(const std::string& test_case) {
   const temporary_directory scratch;
   const auto file = scratch.path() / "stderr";
   const auto status = child_test{test_case, file.string()}.wait();
   REQUIRE(WIFEXITED(status));
   std::ifstream in{file};
-  return {WEXITSTATUS(status), {std::istreambuf_iterator<char>{in}, {}}};
+  return std::to_string(WEXITSTATUS(status)) + " " + std::string{std::istreambuf_iterator<char>{in}, {}};
 }
 
 void begin_child() {
@@ -44,12 +45,13 @@ TEST_CASE("(child) a process that restarts itself while it creates threads" * do
   if (self_restarts() == restarts)
     end_process("all restarts are done");
   prepare_self_restart();
-  static std::latch is_creating{1};
-  std::thread{[] {
-    is_creating.count_down();
-    for (;;)
-      std::thread{[] {}}.join();
-  }}.detach();
+  static std::latch is_creating{creating_threads};
+  for (auto count = 0; count < creating_threads; ++count)
+    std::thread{[] {
+      is_creating.count_down();
+      for (;;)
+        std::thread{[] {}}.join();
+    }}.detach();
   is_creating.wait();
   restart_process();
   end_process("the restart has failed");
@@ -57,7 +59,7 @@ TEST_CASE("(child) a process that restarts itself while it creates threads" * do
 
 TEST_CASE("a thread that cannot be created during a restart does not end the process") {
   CHECK(outcome_of("(child) a process that restarts itself while it creates threads") ==
-        std::pair<int, std::string>{1, "node_runtime: all restarts are done\n"});
+        "1 node_runtime: all restarts are done\n");
 }
 
 TEST_CASE("(child) a process that cannot replace itself" * doctest::skip()) {
@@ -71,7 +73,7 @@ TEST_CASE("(child) a process that cannot replace itself" * doctest::skip()) {
 
 TEST_CASE("after a failed restart, the process says why it ends") {
   CHECK(outcome_of("(child) a process that cannot replace itself") ==
-        std::pair<int, std::string>{1, "node_runtime: the restart has failed\n"});
+        "1 node_runtime: the restart has failed\n");
 }
 
 }  // namespace
