@@ -77,6 +77,7 @@ private:
 }  // namespace
 
 caf::actor spawn_responder(caf::actor_system& system, caf::expected<caf::message> response) {
+  // NOLINTNEXTLINE(clang-analyzer-unix.Malloc): a message counts the references to its data
   return system.spawn([response = std::move(response)](caf::event_based_actor* self) -> caf::behavior {
     return {[=](caf::tick_atom) {
       auto promise = self->make_response_promise();
