@@ -16,8 +16,12 @@ class instance_access final : public cluster_access {
 public:
   explicit instance_access(const pool_resources& pool) : cluster_access(*pool.system) {
     connect(pool.connect(), {.keyspace = pool.keyspace}, pool.seed);
+    // After connect, because it runs at once if the node has already stopped.
+    on_node_stop_.emplace(pool.node_stop.get_token(), [this] { release_handle_actors(); });
   }
-  using cluster_access::release_handle_actors;
+
+private:
+  std::optional<std::stop_callback<std::function<void()>>> on_node_stop_;
 };
 
 caf::error error_of_exception(std::exception_ptr& thrown) {
@@ -80,11 +84,7 @@ void detail::guard_calls(caf::behavior& behavior, std::shared_ptr<instance_state
 
 cluster_access& instance_context::cluster() const {
   auto& pool = *state_->shared;
-  std::call_once(pool.connected, [&] {
-    const auto access = std::make_shared<instance_access>(pool);
-    pool.access = access;
-    pool.on_close([access] { access->release_handle_actors(); });
-  });
+  std::call_once(pool.connected, [&] { pool.access = std::make_shared<instance_access>(pool); });
   return *static_cast<instance_access*>(pool.access.get());
 }
 

@@ -8,21 +8,6 @@
 
 namespace quorate {
 
-void pool_resources::on_close(std::function<void()> release) {
-  const std::lock_guard lock{mutex_};
-  if (is_closed_)
-    release();
-  else
-    release_ = std::move(release);
-}
-
-void pool_resources::close() {
-  const std::lock_guard lock{mutex_};
-  is_closed_ = true;
-  if (release_)
-    release_();
-}
-
 std::string instance_state::current_user() const {
   const auto* element = self != nullptr ? self->current_mailbox_element() : nullptr;
   const auto* sender = element != nullptr ? call_sender::of(element->sender) : nullptr;

@@ -14,13 +14,14 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <stop_token>
 
 namespace quorate {
 
 class backend;
 
 /// What the instances of one pool on one node share.
-/// Invariant: once closed, it keeps no running actor alive, because the program may keep a context for longer than the actor system.
+/// Invariant: after `node_stop` it keeps no running actor alive, because a context may outlive the actor system.
 struct pool_resources {
   std::string pool;
   std::string node;
@@ -34,16 +35,7 @@ struct pool_resources {
 
   std::once_flag connected;
   std::shared_ptr<void> access;  ///< made by the first instance_context::cluster
-
-  /// Has `release` called by `close`, or at once if that has happened. From any thread, but only once.
-  void on_close(std::function<void()> release);
-  /// The supervisor calls it when the node has stopped.
-  void close();
-
-private:
-  std::mutex mutex_;  ///< guards the next two
-  std::function<void()> release_;
-  bool is_closed_ = false;
+  std::stop_source node_stop;    ///< requested by the supervisor when the node has stopped
 };
 
 /// What an instance shares with its supervisor.

@@ -67,7 +67,7 @@ public:
     calls_.clear();
     workers_.clear();
     for (const auto& [pool, shared] : resources_)
-      shared->close();
+      shared->node_stop.request_stop();
     resources_.clear();
     abandoned_.clear();
     // An instance_context refers to this actor, and a pool's function may keep one.
