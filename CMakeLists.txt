@@ -20,6 +20,8 @@ if(PROJECT_IS_TOP_LEVEL)
   endif()
   # Line numbers in a crash report are worth the larger files.
   set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1 -DNDEBUG")
+  # Not every compiler adds one. Without it, a node reads all its code at each start to identify its program.
+  add_link_options(LINKER:--build-id)
   find_program(QUORATE_CCACHE ccache)
   if(QUORATE_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
     # With a base directory, ccache passes relative paths to the compiler, so that checkouts share their objects.

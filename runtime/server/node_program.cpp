@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cstring>
 #include <system_error>
 #include <typeinfo>
@@ -43,6 +44,23 @@ std::string_view build_id_in(std::string_view notes, std::size_t alignment) {
   return {};
 }
 
+/// AddressSanitizer would report the guard zones that it puts between constants. `volatile` keeps this from becoming a checked memcpy.
+[[gnu::no_sanitize_address]] void copy_unchecked(const volatile char* from, std::size_t size, char* to) {
+  for (std::size_t i = 0; i < size; ++i)
+    to[i] = from[i];
+}
+
+std::uint64_t hash_segment(std::uint64_t hash, std::string_view segment) {
+  std::array<char, 4'096> chunk{};
+  while (!segment.empty()) {
+    const auto size = std::min(segment.size(), chunk.size());
+    copy_unchecked(segment.data(), size, chunk.data());
+    hash = hash_in_lanes(hash, {chunk.data(), size});
+    segment.remove_prefix(size);
+  }
+  return hash;
+}
+
 std::uint64_t id_of_object(const dl_phdr_info& object) {
   const std::span segments{object.dlpi_phdr, object.dlpi_phnum};
   for (const auto& one : segments)
@@ -53,7 +71,7 @@ std::uint64_t id_of_object(const dl_phdr_info& object) {
   std::uint64_t hash = 0;
   for (const auto& one : segments)
     if (one.p_type == PT_LOAD && (one.p_flags & (PF_R | PF_W)) == PF_R)
-      hash = hash_in_lanes(hash, loaded_bytes(object, one));
+      hash = hash_segment(hash, loaded_bytes(object, one));
   return hash;
 }
 
