@@ -62,6 +62,16 @@ public:
     return doorman::new_connection(&multiplexer, handle);
   }
 
+  /// An acceptor holds its doorman until the loop has removed it. If it was added in the same turn, the loop does neither.
+  void remove_from_loop() override {
+    acceptor_.passivate();
+    if (acceptor_.eventbf() != 0)
+      return;
+    // The caller still uses this object.
+    acceptor_.backend().post([self = caf::intrusive_ptr<guarded_doorman>{this}] {});
+    acceptor_.removed_from_loop(network::operation::read);
+  }
+
 private:
   const std::shared_ptr<transport_guard> guard_;
   const stream_factory streams_;

@@ -3,7 +3,9 @@
 #include "runtime/transport/transport.hpp"
 
 #include "runtime/messages/shell/register_messages.hpp"
+#include "runtime/sockets/listening_socket.hpp"
 #include "runtime/transport/event_loop.hpp"
+#include "runtime/transport/guard.hpp"
 #include "runtime/transport/stream_scribe.hpp"
 #include "tests/harness/process/process_cluster.hpp"
 #include "tests/runtime/sockets/scrambled_stream.hpp"
@@ -12,6 +14,8 @@
 #include <caf/actor_system_config.hpp>
 #include <caf/io/broker.hpp>
 #include <caf/io/middleman.hpp>
+#include <caf/scoped_actor.hpp>
+#include <caf/send.hpp>
 #include <doctest/doctest.h>
 
 #include <sys/socket.h>
@@ -20,6 +24,7 @@
 
 #include <array>
 #include <atomic>
+#include <future>
 #include <thread>
 
 using namespace quorate;
@@ -148,6 +153,34 @@ TEST_CASE("a connection that ends before the event loop has seen it is given bac
         std::this_thread::sleep_for(1ms);
       CHECK(lives.expired());
     }
+}
+
+TEST_CASE("a port that is closed before the event loop has seen it is freed") {
+  register_once();
+  std::weak_ptr<transport_guard> held_by_port;
+  {
+    caf::actor_system_config config;
+    config.set("caf.scheduler.max-threads", 1);
+    config.load<caf::io::middleman, event_loop>();
+    caf::actor_system system{config};
+    auto socket = std::get<listening_socket>(
+        listening_socket::open("127.0.0.1", quorate::testing::free_ports(1).at(0), "the test"));
+    const auto guard = std::make_shared<transport_guard>(system, transport_side::node, 16,
+                                                         [](severity, const std::string&) {});
+    held_by_port = guard;
+    const caf::scoped_actor self{system};
+    const auto broker = system.middleman().get_named_broker("BASP");
+    std::promise<void> sent;
+    const auto is_sent = sent.get_future();
+    // On the loop, so that the broker gets both messages in one turn.
+    system.middleman().backend().post([&] {
+      const auto port = guard->publish(caf::actor_cast<caf::strong_actor_ptr>(self), {}, socket.release());
+      caf::anon_send(broker, caf::close_atom_v, port);
+      sent.set_value();
+    });
+    is_sent.wait();
+  }
+  CHECK(held_by_port.expired());
 }
 
 TEST_CASE("nodes shake hands over whatever streams they are given") {
