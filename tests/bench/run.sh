@@ -115,25 +115,6 @@ find_etcd() {
   fi
 }
 
-# Builds the revision $1 as it builds itself, and leaves the folder of its build in $other.
-build_revision() {
-  local place=$PWD/build/versus/${1:0:12}
-  if [[ ! -e $place/.git ]]; then
-    rm -rf "$place"
-    git worktree prune
-    git worktree add --quiet --detach --force "$place" "$1" || refuse "cannot create a worktree for $1"
-    # Older programs round CPU times to two digits, which is more than what is looked for.
-    sed -Ei 's/number\(r\.cpu_(seconds|servers|client), [23]\)/number(r.cpu_\1, 5)/' \
-      "$place"/tests/bench/{compare,client_load}.cpp
-  fi
-  bash -c '
-    cd "$1" && . "$2" && cmake --preset release >/dev/null &&
-      cmake --build --preset release --target node_runtime compare client_load
-    ' build "$place" "$PWD/tests/released/environment.sh" >&2 ||
-    { echo "run.sh: $1 does not build" >&2; exit 1; }
-  other=$place/build/release
-}
-
 # measure DIR PROGRAMS: one side of a pair, with the programs of that build.
 measure() {
   local place=$1 build=$2 loads=() outstanding=()
@@ -154,7 +135,7 @@ versus() {
     systems=paxos seconds=1 pairs=2 other=$built
   else
     seconds=${seconds:-3} pairs=${pairs:-10}
-    build_revision "$rev"
+    other=$(tests/released/worktree.sh "$rev" node_runtime compare client_load) || { echo "run.sh: $rev does not build" >&2; exit 1; }
   fi
   rm -rf "$place"
   while read -r first second; do
