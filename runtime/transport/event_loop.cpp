@@ -190,4 +190,15 @@ void event_loop::run() {
     turn(true);
 }
 
+void remove_and_release(caf::io::network::event_handler& socket, caf::io::network::operation direction,
+                        caf::io::network::manager& owner) {
+  auto& loop = socket.backend();
+  loop.del(direction, socket.fd(), &socket);
+  if ((socket.eventbf() & (direction == caf::io::network::operation::read ? EPOLLIN : EPOLLOUT)) != 0)
+    return;
+  // The caller still uses the owner.
+  loop.post([kept = caf::intrusive_ptr{&owner}] {});
+  socket.removed_from_loop(direction);
+}
+
 }  // namespace quorate

@@ -7,6 +7,7 @@
 #include <caf/intrusive_ptr.hpp>
 #include <caf/io/network/default_multiplexer.hpp>
 #include <caf/io/network/event_handler.hpp>
+#include <caf/io/network/manager.hpp>
 
 #include <chrono>
 #include <deque>
@@ -93,5 +94,10 @@ private:
   bool needs_waking_ = false;            ///< guarded by `mutex_`, like `posted_`
   waker waker_;
 };
+
+/// Removes one direction of a socket from its loop, so that the socket releases `owner`, at the end of this turn or later.
+/// CAF's own removal cancels an addition of the same turn without telling the socket, and both objects then leak.
+void remove_and_release(caf::io::network::event_handler& socket, caf::io::network::operation direction,
+                        caf::io::network::manager& owner);
 
 }  // namespace quorate

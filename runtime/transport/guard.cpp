@@ -3,6 +3,7 @@
 
 #include "actors/access.hpp"
 #include "runtime/sockets/ip_address.hpp"
+#include "runtime/transport/event_loop.hpp"
 #include "runtime/transport/scribe.hpp"
 
 #include <caf/actor_system.hpp>
@@ -62,15 +63,7 @@ public:
     return doorman::new_connection(&multiplexer, handle);
   }
 
-  /// An acceptor holds its doorman until the loop has removed it. If it was added in the same turn, the loop does neither.
-  void remove_from_loop() override {
-    acceptor_.passivate();
-    if (acceptor_.eventbf() != 0)
-      return;
-    // The caller still uses this object.
-    acceptor_.backend().post([self = caf::intrusive_ptr<guarded_doorman>{this}] {});
-    acceptor_.removed_from_loop(network::operation::read);
-  }
+  void remove_from_loop() override { remove_and_release(acceptor_, network::operation::read, *this); }
 
 private:
   const std::shared_ptr<transport_guard> guard_;

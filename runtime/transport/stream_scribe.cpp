@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/transport/stream_scribe.hpp"
 
+#include "runtime/transport/event_loop.hpp"
+
 #include <sys/epoll.h>
 
 namespace quorate {
@@ -65,21 +67,10 @@ void stream_scribe::add_to_loop() {
   stream_.activate(this);
 }
 
-/// A stream holds its scribe until the loop says that it has removed it. The loop says nothing where it is asked to add
-/// and to remove a socket before it has come to either: the two cancel out, and both objects would live for ever.
 void stream_scribe::remove_from_loop() {
-  auto& loop = stream_.backend();
-  const auto is_in_loop = [this](int event) { return (stream_.eventbf() & event) != 0; };
-  stream_.passivate();
-  // The caller goes on with this object.
-  if (!is_in_loop(EPOLLIN) || (!finishing_ && !is_in_loop(EPOLLOUT)))
-    loop.post([self = caf::intrusive_ptr<stream_scribe>{this}] {});
-  if (!is_in_loop(EPOLLIN))
-    stream_.removed_from_loop(network::operation::read);
-  if (!finishing_ && !is_in_loop(EPOLLOUT)) {
-    loop.del(network::operation::write, stream_.fd(), &stream_);
-    stream_.removed_from_loop(network::operation::write);
-  }
+  remove_and_release(stream_, network::operation::read, *this);
+  if (!finishing_ && (stream_.eventbf() & EPOLLOUT) == 0)
+    remove_and_release(stream_, network::operation::write, *this);
 }
 
 }  // namespace quorate
