@@ -7,12 +7,12 @@ quorate_compile_quickly(actor_node)
 quorate_proto(fragile_sources "${CMAKE_CURRENT_SOURCE_DIR}/fragile.proto")
 add_executable(fragile_node fragile.cpp ${fragile_sources})
 target_link_libraries(fragile_node PRIVATE quorate::quorate quorate::program)
-# Like a user's program without a build ID, it is identified by a hash of its code.
-target_link_options(fragile_node PRIVATE LINKER:--build-id=none)
 quorate_compile_quickly(fragile_node)
 
 add_executable(fragile_checkout fragile_checkout.cpp)
 target_link_libraries(fragile_checkout PRIVATE quorate::quorate quorate::program)
+# Like a user's program without a build ID, it is identified by a hash of its code.
+target_link_options(fragile_checkout PRIVATE LINKER:--build-id=none)
 quorate_compile_quickly(fragile_checkout)
 
 quorate_proto(kinds_sources "${CMAKE_CURRENT_SOURCE_DIR}/kinds.proto")
