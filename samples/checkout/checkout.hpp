@@ -80,7 +80,7 @@ struct checkout {
     flow.publish(Reserved{place.order});
     flow.set_status("unpaid");
     if (const auto outcome = collect(flow, place); outcome != "paid") {
-      flow.send<amounts>("stock", Add{place.item, 1});
+      flow.send<amounts>("stock", Add{place.item, 1});  // may arrive after the run's result
       return fail(flow, place, outcome);
     }
     flow.publish(Paid{place.order, place.customer});

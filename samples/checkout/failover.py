@@ -11,6 +11,7 @@ import argparse
 import contextlib
 import ctypes
 import http.client
+import json
 import os
 import re
 import signal
@@ -171,12 +172,34 @@ def pay(cluster: quorate.Cluster, orders: list[Order]) -> None:
         checkout.signal("Pay", {"order": order.order})
 
 
-def await_outcome(store: Store, cluster: quorate.Cluster, order: Order) -> Outcome:
-    result = cluster.workflow("checkout").result(order.order, TIMEOUT_SECONDS)
+def count_messages(cluster: quorate.Cluster) -> int:
+    """Returns how many messages of the workflows are on their way."""
+    status, _, body = cluster.keyspace("checkouts").ask("GET", "/actors/backlog")
+    if status != 200:
+        raise Failure(f"the backlog of the workflows cannot be read: {body.decode(errors='replace').strip()}")
+    return sum(shard["messages"] for shard in json.loads(body)["shards"])
+
+
+def await_messages(cluster: quorate.Cluster) -> None:
+    deadline = time.monotonic() + TIMEOUT_SECONDS
+    while count := count_messages(cluster):
+        if time.monotonic() > deadline:
+            raise Failure(f"{count} messages were not delivered within {TIMEOUT_SECONDS} seconds")
+        time.sleep(0.05)
+
+
+def read_outcome(store: Store, cluster: quorate.Cluster, order: Order, result: str) -> Outcome:
     # A worker can get a task twice, but then with the same ID.
     receipts = set(re.findall(rf"^mail (\S+) to {order.customer}:", store.log("mailer"), re.MULTILINE))
     return Outcome(result, add(cluster, "payments", order.customer, 0), add(cluster, "stock", order.item, 0),
                    len(receipts))
+
+
+def await_outcomes(store: Store, cluster: quorate.Cluster, orders: list[Order]) -> list[Outcome]:
+    results = [cluster.workflow("checkout").result(order.order, TIMEOUT_SECONDS) for order in orders]
+    # A declined order returns its item with flow.send, which may take effect after the run's result.
+    await_messages(cluster)
+    return [read_outcome(store, cluster, order, result) for order, result in zip(orders, results)]
 
 
 def audit(orders: list[Order], outcomes: list[Outcome]) -> None:
@@ -208,7 +231,7 @@ def run(store: Store, program: Path) -> None:
         store.kill(NODES[0])
         print(f"{NODES[0]} got SIGKILL right after payment {half}. Paying the other {ORDERS - half} orders.")
         pay(cluster, orders[half:])
-        outcomes = [await_outcome(store, cluster, order) for order in orders]
+        outcomes = await_outcomes(store, cluster, orders)
     store.check_running()
     audit(orders, outcomes)
 

@@ -7,6 +7,7 @@ import re
 import signal
 import subprocess
 import sys
+import threading
 import time
 import unittest
 from pathlib import Path
@@ -16,7 +17,9 @@ BUILD = Path(sys.argv.pop(1)).resolve()
 CHECKOUT = BUILD / "samples/checkout/checkout"
 TIMEOUT_SECONDS = 120
 
-sys.path.insert(0, str(ROOT / "tests/docs"))
+sys.path[:0] = [str(ROOT / folder) for folder in ("tests/docs", "samples/python", "samples/checkout")]
+import failover  # noqa: E402
+import quorate  # noqa: E402
 from sandbox import Sandbox  # noqa: E402
 
 
@@ -137,6 +140,41 @@ class FailoverTest(SandboxCase):
         while self.processes() and time.monotonic() < deadline:
             time.sleep(0.02)
         self.assertEqual(self.processes(), [])
+
+
+class AuditTest(SandboxCase):
+    def connect(self, store: failover.Store) -> quorate.Cluster:
+        return quorate.Cluster(*store.endpoints, identity=None, patience=TIMEOUT_SECONDS)
+
+    def control_messages(self, store: failover.Store, verb: str) -> None:
+        with self.connect(store) as cluster:
+            for shard in 0, 1:
+                status, _, body = cluster.keyspace("amounts").shard(shard).ask("POST", f"/actors/{verb}")
+                self.assertEqual(status, 200, body)
+
+    def test_an_item_that_returns_after_the_result_is_counted(self) -> None:
+        store = self.enterContext(failover.Store(self.path))
+        store.start_nodes(CHECKOUT)
+        store.wait_until_ready()
+        (self.path / "mailer.log").touch()
+        cluster = self.enterContext(self.connect(store))
+        checkout, order = cluster.workflow("checkout"), failover.Order("o1", "ada", "lamp", 10)
+        failover.place(cluster, [order])
+        deadline = time.monotonic() + TIMEOUT_SECONDS
+        while checkout.show("o1").get("status_text") != "unpaid":
+            self.assertLess(time.monotonic(), deadline)
+            time.sleep(0.02)
+
+        self.control_messages(store, "pause")
+        checkout.cancel("o1")
+        self.assertEqual(checkout.result("o1", TIMEOUT_SECONDS), "cancelled")
+        self.assertEqual(failover.add(cluster, "stock", "lamp", 0), failover.STOCK - 1)
+
+        resume = threading.Timer(1, self.control_messages, [store, "resume"])
+        resume.start()
+        self.addCleanup(resume.join)
+        self.assertEqual(failover.await_outcomes(store, cluster, [order]),
+                         [failover.Outcome("cancelled", 10, failover.STOCK, receipts=0)])
 
 
 if __name__ == "__main__":
