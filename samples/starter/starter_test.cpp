@@ -34,10 +34,24 @@ TEST_CASE("a seat that is not paid in time can be sold again") {
   cluster.run_until_idle();
   cluster.skip(1h);
   CHECK(cluster.call(sales, quorate::await_run{"o1"}) == "unpaid");
-  cluster.run_until_idle();
 
   REQUIRE(cluster.call(sales, Order{"o2", "A7", "bob"}));
   REQUIRE(cluster.call(sales, Pay{"o2"}));
   CHECK(cluster.call(sales, quorate::await_run{"o2"}) == "sold");
   CHECK(cluster.call(cluster.actor<seats>("seats"), Owner{"A7"}) == "bob");
+}
+
+TEST_CASE("the seat is free as soon as a cancelled sale has its result") {
+  for (std::uint64_t seed = 1; seed <= 5; ++seed) {
+    CAPTURE(seed);
+    quorate::test_cluster cluster{{.handles = {.timeout = 30s}, .seed = seed}, actors()};
+    const auto runs = cluster.workflow<sale>("sale");
+    REQUIRE(cluster.call(runs, Order{"o1", "A7", "alice"}));
+    cluster.run_until_idle();
+
+    cluster.set_network_faults({.loss_percent = 5, .delay_max = 5ms});
+    REQUIRE(cluster.call(runs, quorate::cancel_run{"o1"}));
+    CHECK(cluster.call(runs, quorate::await_run{"o1"}) == "unpaid");
+    CHECK(cluster.call(cluster.actor<seats>("seats"), Owner{"A7"}) == "nobody");
+  }
 }
