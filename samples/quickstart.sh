@@ -87,13 +87,15 @@ make_certificates() {
 
 data=
 appenders=()
-failover=
 kept=no
 
 running() { kill -0 "$1" 2>/dev/null; }
 
 stop_all() {
-  local p tries=0 left=(${failover:+"$failover"} "${appenders[@]}" "${pid[@]}")
+  local p tries=0 left
+  # The jobs are failover.py, and any process whose start a signal has interrupted before it was recorded.
+  mapfile -t left < <(jobs -pr)
+  left+=("${appenders[@]}" "${pid[@]}")
   for p in "${left[@]}"; do kill -TERM "$p" 2>/dev/null || true; done
   for p in "${left[@]}"; do
     while running "$p" && ((tries++ < 100)); do sleep 0.05; done
@@ -332,11 +334,7 @@ run_workflows() {
   # In the background, because bash delays its traps while it runs a command in the foreground.
   PYTHONPATH=samples/python python3 -B -u samples/checkout/failover.py \
     build/release/samples/checkout/checkout "$data/checkout" &
-  failover=$!
-  local code=0
-  wait "$failover" || code=$?
-  failover=
-  ((code == 0)) || die "The checkout sample has failed; the reason is above."
+  wait "$!" || die "The checkout sample has failed; the reason is above."
   rm -rf "${data:?}/checkout"
   say "The sample's nodes are stopped. Its workflow is one function in samples/checkout/checkout.hpp."
 }

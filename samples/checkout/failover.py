@@ -10,6 +10,7 @@ from __future__ import annotations
 import argparse
 import contextlib
 import ctypes
+import functools
 import http.client
 import json
 import os
@@ -19,7 +20,7 @@ import socket
 import subprocess
 import sys
 import time
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -32,6 +33,7 @@ PRICE = 30
 STOCK = 5
 TIMEOUT_SECONDS = 60
 PR_SET_PDEATHSIG = 1
+ENDING_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 
 
 class Failure(Exception):
@@ -67,9 +69,23 @@ def expected_outcome(order: Order) -> Outcome:
     return Outcome("paid", order.balance - PRICE, STOCK - 1, receipts=1)
 
 
-def die_with_parent() -> None:
-    """Runs in a new child, so that it ends even if this script gets SIGKILL."""
+@contextlib.contextmanager
+def delayed_signals() -> Iterator[None]:
+    signal.pthread_sigmask(signal.SIG_BLOCK, ENDING_SIGNALS)
+    try:
+        yield
+    finally:
+        signal.pthread_sigmask(signal.SIG_UNBLOCK, ENDING_SIGNALS)
+
+
+def prepare_child(parent: int) -> None:
+    """Runs in a new child, so that it gets its own signals, and ends even if this script gets SIGKILL."""
     ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, ctypes.c_ulong(signal.SIGKILL))
+    if os.getppid() != parent:  # it has died before that call
+        os._exit(1)
+    for ending in ENDING_SIGNALS:
+        signal.signal(ending, signal.SIG_DFL)
+    signal.pthread_sigmask(signal.SIG_UNBLOCK, ENDING_SIGNALS)
 
 
 class Store(contextlib.ExitStack):
@@ -92,9 +108,11 @@ class Store(contextlib.ExitStack):
         # The caller's endpoints and credentials are those of another cluster.
         environment = {key: value for key, value in os.environ.items() if not key.startswith("QUORATE_")}
         environment["QUORATE_ENDPOINTS"] = ",".join(self.endpoints)
-        with (self.folder / f"{name}.log").open("wb") as log:
+        prepare = functools.partial(prepare_child, os.getpid())
+        # exit_on_signal would miss a child that is not in `processes` yet.
+        with (self.folder / f"{name}.log").open("wb") as log, delayed_signals():
             self.processes[name] = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                                                    env=environment, preexec_fn=die_with_parent)
+                                                    env=environment, preexec_fn=prepare)
         self.callback(self.kill, name)
 
     def kill(self, name: str) -> None:
@@ -244,7 +262,7 @@ def main() -> None:
     try:
         arguments.folder.mkdir(parents=True)
         with Store(arguments.folder) as store:
-            for ending in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+            for ending in ENDING_SIGNALS:
                 signal.signal(ending, store.exit_on_signal)
             run(store, arguments.program.absolute())
     except (Failure, OSError, quorate.Refused, quorate.RunFailed, quorate.Unreachable) as failure:

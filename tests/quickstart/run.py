@@ -7,6 +7,7 @@ import re
 import signal
 import subprocess
 import sys
+import textwrap
 import threading
 import time
 import unittest
@@ -104,6 +105,13 @@ class QuickStartTest(SandboxCase):
         self.assertNotIn("Traceback", self.finish(script, 130))
         self.assert_nothing_is_left()
 
+    def test_a_signal_during_the_start_of_a_node_stops_that_node(self) -> None:
+        script = self.path / "samples/quickstart.sh"
+        record = "pid[$node]=$!"
+        script.write_text(script.read_text().replace(record, f"kill -TERM $$; {record}"))
+        self.finish(self.start("samples/quickstart.sh"), 143)
+        self.assert_nothing_is_left()
+
     def test_a_given_runtime_skips_the_workflows(self) -> None:
         output = self.finish(self.start("samples/quickstart.sh"))
         self.assertRegex(output, r"(?s)Skipped.*QUORATE_NODE_RUNTIME.*All steps succeeded")
@@ -115,6 +123,24 @@ class FailoverTest(SandboxCase):
     def start_failover(self, program: Path = CHECKOUT) -> subprocess.Popen[str]:
         self.environment["PYTHONPATH"] = "samples/python"
         return self.start("samples/checkout/failover.py", program, "data")
+
+    def start_with_signal_after_fork(self, number: signal.Signals) -> subprocess.Popen[str]:
+        """The script's first child sends it the signal, and is slow to go on."""
+        self.environment["PYTHONPATH"] = "samples/python:samples/checkout"
+        code = textwrap.dedent(f"""
+            import failover, os, time
+            def signal_the_parent():
+                os.kill(os.getppid(), {number.value})
+                time.sleep(0.5)
+            os.register_at_fork(after_in_child=signal_the_parent)
+            failover.main()""")
+        return self.start(sys.executable, "-c", code, CHECKOUT, number.name)
+
+    def assert_processes_end(self) -> None:
+        deadline = time.monotonic() + 10
+        while self.processes() and time.monotonic() < deadline:
+            time.sleep(0.02)
+        self.assertEqual(self.processes(), [])
 
     def test_a_second_charge_is_found(self) -> None:
         script = self.path / "samples/checkout/failover.py"
@@ -136,10 +162,17 @@ class FailoverTest(SandboxCase):
         self.read_until(script, "n3  process")
         script.kill()
         self.finish(script, -signal.SIGKILL)
-        deadline = time.monotonic() + 10
-        while self.processes() and time.monotonic() < deadline:
-            time.sleep(0.02)
-        self.assertEqual(self.processes(), [])
+        self.assert_processes_end()
+
+    def test_a_signal_during_the_start_of_a_node_stops_that_node_first(self) -> None:
+        for number in signal.SIGINT, signal.SIGTERM, signal.SIGHUP:
+            with self.subTest(number.name):
+                self.finish(self.start_with_signal_after_fork(number), 128 + number)
+                self.assertEqual(self.processes(), [])
+
+    def test_a_node_does_not_start_after_the_script_is_killed(self) -> None:
+        self.finish(self.start_with_signal_after_fork(signal.SIGKILL), -signal.SIGKILL)
+        self.assert_processes_end()
 
 
 class AuditTest(SandboxCase):
