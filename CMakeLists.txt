@@ -99,7 +99,6 @@ if(QUORATE_FUZZ)
   add_compile_options(-fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=undefined)
 endif()
 
-include(cmake/compat.cmake)
 include(cmake/rooms.cmake)
 include(cmake/commit.cmake)
 include(cmake/starter.cmake)

@@ -13,12 +13,6 @@ namespace quorate {
 template <role_class R>
 [[nodiscard]] const role_spawner& spawner_of();
 
-/// Finds the spawner of R. compat/implicit_spawner.hpp specializes it for roles without QUORATE_ACTOR_OF.
-template <class R>
-struct spawner_lookup {
-  [[nodiscard]] static const role_spawner& get() { return spawner_of<R>(); }
-};
-
 template <role_class R>
 class role_host final : public any_role {
 public:
@@ -58,7 +52,7 @@ public:
   }
   [[nodiscard]] effects& out() override { return out_; }
 
-  [[nodiscard]] const role_spawner* spawner() const override { return &spawner_lookup<R>::get(); }
+  [[nodiscard]] const role_spawner* spawner() const override { return &spawner_of<R>(); }
 
   [[nodiscard]] R& role() { return role_; }
   [[nodiscard]] typename R::out& typed_out() { return out_; }

@@ -2,16 +2,9 @@
 # cmake --install: headers, libraries, node_runtime, and a package that find_package(quorate) finds.
 include(CMakePackageConfigHelpers)
 
-foreach(folder IN LISTS quorate_header_folders)
-  cmake_path(GET folder PARENT_PATH parent)
-  install(DIRECTORY "${PROJECT_SOURCE_DIR}/${folder}" DESTINATION "include/quorate/${parent}"
-    FILES_MATCHING PATTERN "*.proto")
-endforeach()
-install(DIRECTORY "${quorate_compat_dir}/moved/" DESTINATION include/quorate)
 install(CODE "
   set(quorate_source_dir [[${PROJECT_SOURCE_DIR}]])
   set(quorate_binary_dir [[${PROJECT_BINARY_DIR}]])
-  set(quorate_header_folders [[${quorate_header_folders}]])
   include([[${CMAKE_CURRENT_LIST_DIR}/install_headers.cmake]])")
 install(FILES "${PROJECT_SOURCE_DIR}/LICENSE" DESTINATION include/quorate)
 

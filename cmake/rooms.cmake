@@ -30,8 +30,6 @@ set(external_runtime_cli nlohmann_json::nlohmann_json OpenSSL::Crypto Threads::T
 set(external_runtime_backup Boost::headers nlohmann_json::nlohmann_json OpenSSL::Crypto Threads::Threads)
 set(external_runtime_recovery nlohmann_json::nlohmann_json)
 set(external_runtime_client nlohmann_json::nlohmann_json)
-# It calls a constructor of runtime/standard_node.cpp.
-set(external_compat_node quorate_program_core)
 set(external_runtime_transport CAF::io OpenSSL::SSL OpenSSL::Crypto)
 
 # Compiling many files together (cmake/units) takes less than half the time from nothing, but longer after a small change.
@@ -40,24 +38,12 @@ option(QUORATE_UNITY "Compile many files together" ON)
 # For users, quorate::actors and these others link the folder with all its subfolders. The folder alone is quorate::<name>_core.
 set(quorate_umbrellas actors protocols balancers sync)
 
-# The same for released targets that provide more than their folder needs.
-set(also_in_runtime_edges_etcd etcd_api)
-set(also_in_runtime_effects runtime_framework_effects)
-set(also_in_runtime_embed runtime_storage)
-set(also_in_runtime_etcd_files etcd_files)
-set(also_in_runtime_etcd_mode etcd_mode)
-set(also_in_runtime_node_shell runtime_storage)
-set(also_in_runtime_replica compat_replica)
-set(also_in_runtime_server program_core)
-set(also_in_runtime_storage actors_shell)
-
 option(QUORATE_PORTABLE_STATE "Compile Quorate and its users so that Arm computes the same state as x86" ON)
 
 # quorate_set_usage(<target> <scope>): the language standard and include paths of Quorate's headers.
 # Programs written against a release may be C++20, so the headers ask for no more.
 function(quorate_set_usage target scope)
   target_compile_features(${target} ${scope} cxx_std_20)
-  quorate_offer_compat_headers(${target})
   # Installed, both stand below one folder, so that includes read the same: "actors/ids.hpp".
   target_include_directories(${target} ${scope}
     "$<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}>" "$<INSTALL_INTERFACE:include/quorate>")
@@ -70,7 +56,7 @@ function(quorate_library name)
   cmake_parse_arguments(arg "STATIC" "PUBLIC_NAME" "SOURCES;LINK" ${ARGN})
   if(arg_PUBLIC_NAME)
     set(public_name ${arg_PUBLIC_NAME})
-  elseif(name IN_LIST quorate_umbrellas OR DEFINED also_in_${name})
+  elseif(name IN_LIST quorate_umbrellas)
     set(public_name ${name}_core)
   else()
     set(public_name ${name})
@@ -164,9 +150,6 @@ foreach(row IN LISTS rows)
   else()
     quorate_library(${name} SOURCES ${sources} ${generated} LINK ${below})
   endif()
-  if(DEFINED also_in_${name})
-    quorate_library(${name}_all PUBLIC_NAME ${name} LINK quorate_${name} quorate_${also_in_${name}})
-  endif()
   string(REGEX REPLACE "/.*" "" top "${room}")
   list(APPEND quorate_parts_of_${top} quorate_${name})
 endforeach()
@@ -182,7 +165,7 @@ else()
   message(STATUS "Quorate: building without wslay; the etcd port will refuse WebSockets")
 endif()
 
-quorate_compile_quickly(quorate_runtime_cli quorate_runtime_http_client quorate_etcd_mode quorate_compat_node)
+quorate_compile_quickly(quorate_runtime_cli quorate_runtime_http_client quorate_etcd_mode)
 # These run once per process, and CLI11 and the JSON parser are slow to optimize.
 set_source_files_properties(runtime/command_line.cpp runtime/client/client_options.cpp PROPERTIES
   SKIP_UNITY_BUILD_INCLUSION ON COMPILE_OPTIONS $<$<CONFIG:Release>:-Og>)
@@ -250,28 +233,11 @@ foreach(unit IN LISTS quorate_units)
   add_dependencies(${unit} quorate_generated)
 endforeach()
 
-# The names that these libraries had in earlier releases.
-quorate_library(runtime_edges_grpc LINK quorate_etcd_grpc)
-quorate_library(runtime_handle LINK quorate_runtime_framework_handles)
-quorate_library(runtime_instances LINK quorate_runtime_framework_pools_instances)
-quorate_library(runtime_legacy LINK quorate_compat_node)
-quorate_library(runtime_pools LINK quorate_runtime_framework_pools)
-quorate_library(runtime_replicated LINK quorate_runtime_framework_replicated)
-quorate_library(runtime_replicated_codec LINK quorate_runtime_framework_replicated_codec)
-quorate_library(runtime_snapshot_file LINK quorate_runtime_recovery_snapshot_file)
-quorate_library(runtime_workflows LINK quorate_runtime_framework_workflows quorate_runtime_machines)
-
-# The second release had its running_node in this library.
-quorate_library(program LINK quorate_program_core quorate_runtime_legacy)
-
-# The third release had parts of these libraries in runtime/edges.
-target_link_libraries(quorate_runtime_edges INTERFACE quorate_runtime_auth quorate_runtime_gateway)
-
 # Everything that a node is run with.
-quorate_library(runtime LINK ${quorate_parts_of_runtime} ${quorate_parts_of_compat})
+quorate_library(runtime LINK ${quorate_parts_of_runtime} ${quorate_parts_of_etcd})
 
 # quorate::core with embedded nodes and `run_process`.
-quorate_library(quorate LINK quorate_core quorate_quorate_node quorate_program_core quorate_compat_replica)
+quorate_library(quorate LINK quorate_core quorate_quorate_node quorate_program_core)
 
 foreach(top IN LISTS quorate_umbrellas)
   quorate_library(${top}_all PUBLIC_NAME ${top} LINK ${quorate_parts_of_${top}} ${quorate_parts_of_actors} spdlog::spdlog)

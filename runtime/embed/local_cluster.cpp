@@ -71,8 +71,6 @@ void check(const cluster_spec& spec, const local_options& options) {
 
 local_cluster::local_cluster(caf::actor_system& system, const cluster_spec& spec, local_options options)
     : system_(system), spec_(spec), options_(std::move(options)) {
-  if (detail::adapt_local_cluster != nullptr)
-    detail::adapt_local_cluster(spec_, options_);
   for (const auto& own : options_.machines) {
     ENSURE(own.make, "local_options::machines has no factory for \"" + std::string{own.name} + "\"");
     if (!options_.make_machine && own.name == spec_.machine)

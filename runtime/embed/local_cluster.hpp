@@ -67,11 +67,6 @@ struct local_options {
   std::uint64_t program = 0;       ///< see program_settings::id
 };
 
-namespace detail {
-/// Adjusts the arguments of every local_cluster. Set only before `main`, by compat/local_defaults.hpp.
-inline void (*adapt_local_cluster)(cluster_spec&, local_options&) = nullptr;
-}  // namespace detail
-
 /// n nodes, each with its own actors, journal and store in memory, connected directly. The same roles, shells
 /// and node assembly as in processes; only the transport and the disks are missing.
 class local_cluster {

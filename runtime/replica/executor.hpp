@@ -17,7 +17,6 @@
 namespace quorate {
 
 class crash_notes;
-class recent_rows;
 struct batch_record;
 
 namespace wire {
@@ -47,10 +46,6 @@ public:
            wire::Epoch founding = {})
       : machine_(machine), store_(state), sessions_(clients), record_(std::move(founding)),
         access_(std::make_shared<access_rules>(record_.users())) {}
-  /// For programs written against 0.2.0, whose executor had a cache.
-  executor(state_machine& machine, changing_state& state, const session_limits& clients, wire::Epoch founding,
-           const recent_rows& /*unused*/)
-      : executor(machine, state, clients, std::move(founding)) {}
 
   /// Makes this the executor of a shard, which has no users and no shard map. It passes principals to the
   /// machine and checks the owners of sessions all the same. \pre nothing has been loaded or applied

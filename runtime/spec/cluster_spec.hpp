@@ -19,11 +19,6 @@
 
 namespace quorate {
 
-namespace detail {
-/// Changed only before `main`, by compat/default_machine.hpp.
-inline const char* default_machine = "services";
-}  // namespace detail
-
 /// A node's name and addresses. Hosts are IP addresses or names, which are looked up where they are used: what
 /// stands behind a name changes. The spec's "localhost" has become 127.0.0.1. The node's name is what identifies
 /// it: in what order a spec lists the nodes means nothing.
@@ -156,7 +151,7 @@ struct cluster_spec {
   std::string protocol = "mencius";
   std::string balancer = "local";
   std::string sync = "push-pull";
-  std::string machine = detail::default_machine;
+  std::string machine = "services";
   std::vector<node_spec> nodes;
   std::map<std::string, std::string> protocol_options;  ///< `cluster.<protocol>`, by name
   /// Which of "protocol", "machine" and "access" the file names: what it does not name differs from nothing.

@@ -73,17 +73,10 @@ build_tutorial() {
   project tutorial "$blocks"
 }
 
-build_release() {
-  local tree=$work/sources/tree-$1
-  mkdir -p "$tree"
-  git -C "$root" archive "$1" | tar -x -C "$tree"
-  project "$1" "$here/released" -DRELEASE="$tree"
-}
-
 # Uses the last commit, not the working tree. CAF is hidden, so the project has to get it.
 build_fetched() {
   CMAKE_PREFIX_PATH='' configure fetched "$here/fetched" -DURL="file://$root" -DCOMMIT="$(git -C "$root" rev-parse HEAD)"
-  quietly cmake --build "$work/fetched" --target compose cluster
+  quietly cmake --build "$work/fetched" --target compose
   rm -rf "$work/new"
   "$work/moved/bin/quorate" new shop --dir="$work/new" >/dev/null
   CMAKE_PREFIX_PATH='' configure fetched_new "$work/new" -DQUORATE_GIT_REPOSITORY="file://$root" \
@@ -106,8 +99,6 @@ install_and_move
 # Most projects have one or two files, so two sequences of them keep more cores busy than one.
 (
   log=$work/other.log
-  project first_release "$here/first_release"
-  project released_paths "$here/released_paths"
   project own_headers "$here/own_headers"
   project outside "$here/outside"
 ) &
@@ -127,10 +118,5 @@ if [[ ${QUORATE_FULL:-} == 1 ]]; then
 fi
 
 if [[ ${QUORATE_FULL:-} == 1 && -e $root/.git ]]; then
-  for release in 22c6551 4716c50 9d0d5fa 154213a 95101da 0d2d66a; do
-    if git -C "$root" cat-file -e "$release^{commit}" 2>/dev/null; then
-      build_release "$release"
-    fi
-  done
   build_fetched
 fi

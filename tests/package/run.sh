@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # Usage: run.sh BUILD TYPE [--build]
 # Tests the installed package with projects that know nothing of this tree. --build only builds them (see build.sh).
-# QUORATE_FULL=1 adds three samples, the samples of earlier releases and a FetchContent project.
+# QUORATE_FULL=1 adds three samples and a FetchContent project.
 set -euo pipefail
 if (($# < 2 || $# > 3)) || [[ ${3:---build} != --build ]]; then
   echo "usage: $0 BUILD TYPE [--build]" >&2
@@ -46,14 +46,11 @@ home=${HOME:-$(getent passwd "$EUID" | cut -d: -f6)}
 found=$(strings -a "$program" | grep -F -e "$source/" -e "$home/" -e "$(realpath "$build")" | head -3) || true
 [[ -z $found ]] || { echo "the installed program names folders of the machine that built it:"; echo "$found"; exit 1; }
 
-# released_paths shows that no promised header lacks an internal one. The others are not installed.
-[[ ! -e $work/moved/include/quorate/etcd/node/etcd_boot.hpp ]]
-[[ ! -e $work/moved/include/quorate/overlay/etcd/node/etcd_boot.hpp ]]
+# Only the supported headers and what they include are installed. own_headers shows that none of these is missing.
+[[ ! -e $work/moved/include/quorate/runtime/replica/replica.hpp ]]
+headers=$(find "$work/moved/include" -name '*.hpp' -o -name '*.h' | wc -l)
+((headers <= 300)) || { echo "$headers headers are installed"; exit 1; }
 
-"$work/first_release/parts"
-"$work/first_release/cluster"
-"$work/first_release/own_sync"
-"$work/released_paths/own_process"
 "$work/outside/outside_test"
 if [[ ${QUORATE_FULL:-} == 1 ]]; then
   # The suites with these names run the long searches, in an optimized build.
@@ -101,7 +98,7 @@ QUORATE_ENDPOINTS=$endpoints "$here/shared_client.sh" "$work"
 # The manual's embedded node, on free ports.
 ports=($(python3 - <<'END'
 import socket
-open_ones = [socket.socket() for _ in range(5)]
+open_ones = [socket.socket() for _ in range(2)]
 for s in open_ones:
     s.bind(("127.0.0.1", 0))
 print(*(s.getsockname()[1] for s in open_ones))
@@ -120,16 +117,6 @@ curl -fsS --retry 60 --retry-delay 1 --retry-all-errors -d '{"seat":"A1"}' \
   "http://127.0.0.1:${ports[1]}/keyspaces/seats/actors/seats/Owner" 2>/dev/null | grep nobody
 kill "${nodes[-1]}"
 wait "${nodes[-1]}"
-
-# A program that constructs a running_node itself serves the etcd API.
-cat >"$place/own.conf" <<END
-cluster {
-  name = "own"
-  nodes = [{ name = "n1", host = "127.0.0.1", port = ${ports[2]}, http = "127.0.0.1:${ports[3]}", etcd = "127.0.0.1:${ports[4]}" }]
-}
-END
-"$work/released_paths/own_running_node" "$place/own.conf" "$place/own" \
-  "curl -fsS --retry 60 --retry-delay 1 http://127.0.0.1:${ports[4]}/v3/kv/put -d '{\"key\":\"aw==\"}'" | grep '"revision"'
 
 # What is missing of a message type is one sentence, which names the type.
 nameless() {
@@ -173,35 +160,10 @@ wait "$diagnostics"
 
 [[ ${QUORATE_FULL:-} == 1 ]] || exit 0
 
-# require FOLDER WHAT: build.sh leaves out the projects that need missing git history.
-require() {
-  if [[ ! -d $work/$1 ]]; then
-    echo "SKIPPED: $2: the git history is missing or shallow"
-    exit 77
-  fi
-}
-
-require fetched "FetchContent and the samples of earlier releases"
+if [[ ! -d $work/fetched ]]; then
+  echo "SKIPPED: FetchContent: this is not a git repository"
+  exit 77
+fi
 "$work/fetched/compose" | grep "n1 is back and counts 31"
-"$work/fetched/cluster"
 "$work/fetched_new/shop_test"
 "$work/fetched_new/shop" --version
-
-for release in 0d2d66a 95101da 154213a 9d0d5fa 4716c50 22c6551; do
-  require "$release" "the samples of release $release"
-  "$work/$release/samples/compose" | grep "n1 is back and counts 31"
-  "$work/$release/samples/balancing"
-  "$work/$release/samples/testing_kit/testing_kit"
-  "$work/$release/outside/outside_test"
-done
-"$work/0d2d66a/samples/orders/orders_test"
-"$work/0d2d66a/samples/checkout/checkout_test"
-"$work/95101da/samples/orders/orders_test"
-"$work/95101da/samples/afternoon/plugins_test"
-"$work/154213a/samples/orders/orders_test"
-"$work/22c6551/own_protocol"
-"$work/4716c50/samples/afternoon/afternoon_test"
-for sample in afternoon/afternoon_node own_node/own_node blobs/blob_node blobs/blob map_reduce/map_reduce stream/stream \
-  scheduler/scheduler; do
-  "$work/4716c50/samples/$sample" --help >/dev/null
-done

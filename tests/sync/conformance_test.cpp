@@ -71,8 +71,9 @@ private:
 
 /// The suite spawns no actors, and a spawner is slow to compile.
 template <>
-struct quorate::spawner_lookup<quorate::testing::sync_conformance_test::mutant>
-    : spawner_lookup<sync::push_pull> {};
+const quorate::role_spawner& quorate::spawner_of<quorate::testing::sync_conformance_test::mutant>() {
+  return spawner_of<sync::push_pull>();
+}
 
 namespace quorate::testing::sync_conformance_test {
 

@@ -17,8 +17,6 @@ namespace {
 
 using path_set = std::set<std::string>;
 
-constexpr std::string_view internal_notice = "\n// Internal header: it may change in any release.\n";
-
 source read_source(const std::string& path) {
   std::ifstream in{testing::source_dir() + ("/" + path)};
   REQUIRE_MESSAGE(in.is_open(), path);
@@ -33,53 +31,31 @@ path_set entries_of(const std::string& list) {
   return entries;
 }
 
-bool is_installed(std::string_view path) {
-  const auto folders = {"quorate/", "actors/", "protocols/", "balancers/",    "sync/",
-                        "runtime/", "etcd/",   "compat/",    "tests/harness/"};
+bool is_product_header(std::string_view path) {
+  const auto folders = {"quorate/", "actors/",  "protocols/", "balancers/",
+                        "sync/",    "runtime/", "etcd/",      "tests/harness/"};
   return path.ends_with(".hpp") &&
          std::ranges::any_of(folders, [path](const char* folder) { return path.starts_with(folder); });
-}
-
-/// The paths that releases have installed, and where those that have moved are now.
-path_set released_headers() {
-  auto paths = entries_of("tests/package/released_paths/paths.txt");
-  paths.merge(entries_of("tests/package/released_paths/later_paths.txt"));
-  for (const auto& row : entries_of("cmake/compat_headers")) {
-    const auto colon = row.find(": ");
-    if (!std::filesystem::exists(testing::source_dir() + ("/" + row.substr(0, colon))))
-      paths.insert(row.substr(colon + 2, row.find(' ', colon + 2) - colon - 2));
-  }
-  return paths;
 }
 
 strings unsupported_includes(const source& file, const path_set& supported) {
   strings found;
   for (const auto& line : lines_of(file.text))
     for (const auto& included : includes_of({"line.cpp", line}))
-      if (is_installed(included.target) && !supported.contains(included.target))
+      if (is_product_header(included.target) && !supported.contains(included.target))
         found.push_back(file.path + " includes " + included.target);
   return found;
 }
 
-bool has_wrong_notice(const source& header, const path_set& supported, const path_set& released) {
-  const auto is_promised = supported.contains(header.path) || released.contains(header.path);
-  return is_promised == (header.text.find(internal_notice) != std::string::npos);
-}
-
 }  // namespace
 
-TEST_CASE("exactly the headers that are neither supported nor released say that they are internal") {
-  const auto supported = entries_of("cmake/public_headers");
-  const auto released = released_headers();
-  auto missing = supported;
-  for (const auto& file : sources_below(testing::source_dir())) {
+TEST_CASE("every supported header exists") {
+  auto missing = entries_of("cmake/public_headers");
+  REQUIRE(!missing.empty());
+  for (const auto& file : sources_below(testing::source_dir()))
     missing.erase(file.path);
-    if (is_installed(file.path) && has_wrong_notice(file, supported, released))
-      FAIL_CHECK(file.path << ": add or remove the line" << internal_notice);
-  }
-  CHECK(missing.empty());
-  CHECK(has_wrong_notice({"sync/new.hpp", "#pragma once\n"}, supported, released));
-  CHECK(has_wrong_notice({"quorate/quorate.hpp", std::string{internal_notice}}, supported, released));
+  for (const auto& header : missing)
+    FAIL_CHECK(header);
 }
 
 TEST_CASE("the samples and the manual include only the headers of quorate/") {

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-# Gets Quorate from the git repository URL at COMMIT, and builds a current and a first-release program with it.
+# Gets Quorate from the git repository URL at COMMIT, and builds a program with it.
 cmake_minimum_required(VERSION 3.25)
 project(fetched CXX)
 
@@ -9,5 +9,3 @@ FetchContent_MakeAvailable(quorate)
 
 add_executable(compose "${quorate_SOURCE_DIR}/samples/compose.cpp")
 target_link_libraries(compose PRIVATE quorate::quorate)
-add_executable(cluster "${quorate_SOURCE_DIR}/tests/package/first_release/cluster.cpp")
-target_link_libraries(cluster PRIVATE quorate::runtime_embed)

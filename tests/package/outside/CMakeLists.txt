@@ -6,5 +6,5 @@ set(CMAKE_CXX_STANDARD 20)
 find_package(quorate 0.1 REQUIRED)
 find_package(doctest REQUIRED)
 
-add_executable(outside_test outside_test.cpp port_template.cpp)
+add_executable(outside_test outside_test.cpp)
 target_link_libraries(outside_test PRIVATE quorate::testing quorate::runtime doctest::doctest)

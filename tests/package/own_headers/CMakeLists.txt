@@ -1,11 +1,16 @@
 # SPDX-License-Identifier: BSD-3-Clause
-# A program of the third release, whose include path has a header of its own at each path of Quorate's internal ones.
-cmake_minimum_required(VERSION 3.25)
+# A program whose include path has a header of its own at each path of Quorate's internal ones. It asks for no version, and for C++20.
+cmake_minimum_required(VERSION 4.4)
 project(own_headers CXX)
-find_package(quorate 0.2 REQUIRED)
+set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
+# The package needs neither of these.
+set(CMAKE_DISABLE_FIND_PACKAGE_Boost ON)
+set(CMAKE_DISABLE_FIND_PACKAGE_nlohmann_json ON)
+find_package(quorate REQUIRED)
 
 file(GLOB_RECURSE headers RELATIVE "${quorate_PROTO_DIR}" "${quorate_PROTO_DIR}/*.hpp" "${quorate_PROTO_DIR}/*.h")
-list(FILTER headers EXCLUDE REGEX "^(quorate|overlay)/")
+list(FILTER headers EXCLUDE REGEX "^quorate/")
 foreach(header IN LISTS headers)
   file(CONFIGURE OUTPUT "own/${header}" CONTENT "#error Quorate has included the program's own @header@\n" @ONLY)
 endforeach()

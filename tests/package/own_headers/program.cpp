@@ -1,18 +1,16 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Compiles only if Quorate's headers find each other, and if the package accepts what release 0.2 accepted.
+// Compiles only if all of Quorate's headers are installed and find each other, and if its targets raise the standard.
 #define ENSURE(value) (value)
 
+#include <quorate/client.hpp>
+#include <quorate/conformance.hpp>
+#include <quorate/plugins.hpp>
+#include <quorate/process.hpp>
 #include <quorate/quorate.hpp>
 #include <quorate/test_cluster.hpp>
 
+#include <type_traits>
+
 static_assert(ENSURE(true), "the program keeps its own macro");
-
-struct Cached {
-  std::string page;
-  int scratch = 0;
-  QUORATE_FIELDS(Cached, page)
-};
-
-std::string encoded(const Cached& cached) {
-  return quorate::encode_value(cached);
-}
+static_assert(__cplusplus >= 202302L);
+static_assert(!std::is_nothrow_destructible_v<quorate::test_cluster>, "replicas that differ fail a test");
