@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Optional hooks with which a state machine takes part in admitting, authorizing and auditing requests.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/state_machine.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Remembers which call of user code each thread of a node is in, beyond the death of the process.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/ids.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What a store on a disk can tell about its size and the space around it.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/store.hpp"

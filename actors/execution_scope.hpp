@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Records which command or query a thread is executing, for the message of a crash.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/ids.hpp"

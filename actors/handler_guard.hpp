@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Stands between a replica and the user code that it calls.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/command.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A prefix and a key as one string, for the duration of a read.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <algorithm>

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Compares keys without a call.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <algorithm>

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The base class of state machines that wrap another one.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/admission_hooks.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // One replica's part of a memory budget that all shards of a node have in common.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <algorithm>

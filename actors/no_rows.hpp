@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A view of an empty store.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/store.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The names that a node can have.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <string_view>

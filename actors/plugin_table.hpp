@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Registers protocols, balancing policies and sync strategies under the same rules.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/number_options.hpp"

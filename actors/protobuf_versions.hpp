@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Operations whose API or result differs between versions of Protobuf.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <google/protobuf/arena.h>

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Copies a store to an empty one as files, without reading its rows.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/errors.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // After how many crashing keys a message type is suspended in a whole group.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <cstddef>

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Lets a thread survive an exception that may not leave a noexcept function or a destructor.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <exception>

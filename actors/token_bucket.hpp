@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Limits the rate of an event, such as a line in the log.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/ids.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The names of users and roles, and the identities that connections derive from them.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <cstddef>

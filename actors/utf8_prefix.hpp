@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Shortens text without dividing a character.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <cstddef>

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Tells a member that it is slow itself.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/ids.hpp"

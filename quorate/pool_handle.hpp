@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // How the handle of a pool converts its calls and their responses.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "quorate/actor_traits.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The actors to which a workflow's handle delegates a request once its command or query has been executed.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/framework/handles/event_reader.hpp"

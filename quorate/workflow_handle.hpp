@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The types behind cluster_access::workflow and cluster_access::serve_tasks.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "quorate/workflow.hpp"

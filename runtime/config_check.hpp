@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // node_runtime --check-config: what a start would say about a config file and its certificates.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "etcd/node/etcd_check.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Measures a snapshot transfer, and estimates its remaining time.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "sync/messages.hpp"

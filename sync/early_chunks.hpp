@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Keeps chunks that overtook the one that is wanted next.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <cstdint>

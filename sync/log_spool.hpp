@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Saves the log that follows a snapshot while the snapshot is being copied.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/journal.hpp"

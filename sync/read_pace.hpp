@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Sizes the slices in which sync reads a state, so that each takes a short time on any disk.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/ids.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Admits, checks and submits the changes of etcd's Auth service.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "etcd/api/services.hpp"

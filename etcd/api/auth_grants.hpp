@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Converts between etcd's permissions and the grants of a role.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "etcd/api/services.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Decides when to compact, as etcd's --auto-compaction flags ask.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/ids.hpp"

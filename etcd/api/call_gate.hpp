@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Decides from a call's header whether its body is worth reading.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "etcd/api/context.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Notices when a call that waits for a lock or observes an election loses its credentials or permissions.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "etcd/api/context.hpp"

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The keys of etcd's locks and elections, and the store's requests about them. Each contender has the key
 // "<name>/<lease in hexadecimal>", and the oldest key holds the lock. etcd's client libraries use the same keys.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "etcd/api/context.hpp"

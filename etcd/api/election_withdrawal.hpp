@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Removes the key of a Lock or Campaign call that has ended without the lock, unless another call needs it.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "etcd/api/election_keys.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Continues a range delete that is too large for one command.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "etcd/api/context.hpp"

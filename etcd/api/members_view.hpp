@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The cluster in the terms of the etcd API.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/gateway/cluster_status.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Checks the encoding of a request message against its type.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "etcd/api/errors.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The watchers of one stream that have to read the history.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "etcd/api/watch_index.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Limits the watchers of a node and the memory of their keys, for all users together and for each.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "etcd/api/watch_index.hpp"

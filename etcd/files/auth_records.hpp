@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Converts users and roles between etcd's records and a replica's rows.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/service.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The layout of a bbolt file, version 2, as little-endian machines write it.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <cstdint>

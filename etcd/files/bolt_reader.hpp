@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Reads the buckets of a bbolt file in order.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "etcd/files/input_file.hpp"

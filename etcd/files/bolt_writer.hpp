@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Streams a bbolt file from records in ascending order.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <cstdint>

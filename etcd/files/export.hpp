@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Writes a replica's state as etcd's database.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "etcd/files/bolt_writer.hpp"

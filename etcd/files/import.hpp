@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Builds a replica's state from etcd's database.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "etcd/files/bolt_reader.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Reads parts of a file whose content is not trusted.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <cstdint>

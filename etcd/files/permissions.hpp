@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Presents a role's grants as etcd's permissions, for its API and for its database.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/access/roles.hpp"

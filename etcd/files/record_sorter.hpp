@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Sorts more records than fit in memory.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The buckets and keys of etcd's database.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/bytes.hpp"

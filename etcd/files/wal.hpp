@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Reads from etcd's write-ahead log what its database does not tell.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "etcd/files/input_file.hpp"

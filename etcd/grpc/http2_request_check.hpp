@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Recognizes malformed HTTP/2 requests.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Finds the mistakes in a JSON request that libprotobuf would silently drop.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "etcd/grpc/grpc_json.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Converts large messages from and to JSON on a thread of its own.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "etcd/grpc/grpc_json.hpp"

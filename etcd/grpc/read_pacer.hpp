@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Limits the time that a gRPC server's thread spends on clients without credentials.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <chrono>

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Lets calls wait for their part of a memory budget.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "etcd/grpc/buffer_account.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // One call of the JSON gateway over a WebSocket (RFC 6455).
-// Internal header: it may change in any release.
 #pragma once
 
 #include "etcd/grpc/grpc_session.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The flags of etcd 3.4 to 3.6.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The values of etcd's flags, from the command line, the environment or a YAML file.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/ids.hpp"

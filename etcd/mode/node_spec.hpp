@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The spec of a node in etcd mode.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "etcd/mode/settings.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What etcd's flags ask of a node.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "etcd/mode/flag_values.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What etcd mode does to a node's directory and databases, and to the settings of its roles and its port.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "etcd/api/options.hpp"

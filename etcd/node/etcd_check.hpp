@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What --check-config examines in etcd's flags.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "etcd/mode/settings.hpp"

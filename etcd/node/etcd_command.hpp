@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The program `etcd`: its arguments, and what it does before the node starts.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "etcd/mode/settings.hpp"

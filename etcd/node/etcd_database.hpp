@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Converts between etcd's database and a node's state.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "etcd/files/import.hpp"

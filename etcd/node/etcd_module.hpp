@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The etcd module's entry point.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/server/node_modules.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The sockets and certificates that etcd's flags ask for.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "etcd/grpc/grpc_server.hpp"

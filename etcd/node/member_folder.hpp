@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Makes `member/` the only version of the data in etcd mode.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/storage/durable_files.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Decides which peers a node in etcd mode accepts.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/messages.pb.h"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // How etcd's roles and permissions are stored.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/access/roles.hpp"

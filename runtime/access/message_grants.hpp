@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Grants that allow only some message types of replicated actors, workflows and pools.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/access/access.pb.h"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // An ordered map whose copies share their structure.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <algorithm>

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A cluster's tokens, with the indexes that keep a login independent of their number.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/access/access.pb.h"

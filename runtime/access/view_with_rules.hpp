@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A view of a replica's state that brings its users, roles and tokens along.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/access/rules.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Decides which passwords are worth hashing while clients send wrong ones.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/auth/guesses.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Extends the login tokens that a node's clients use.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/access/rules.hpp"

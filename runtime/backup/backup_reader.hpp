@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Reads, checks and decrypts the files of one backup.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/backup/catalog.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Adds one backup to a target.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/backup/catalog.hpp"

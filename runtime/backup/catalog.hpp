@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Finds the backups in a target.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/backup/manifest.hpp"

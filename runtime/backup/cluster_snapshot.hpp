@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Gives a restoring node the snapshot of group 0.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/errors.hpp"

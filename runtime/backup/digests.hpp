@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The hashes and random bytes that backups need, from OpenSSL.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <string>

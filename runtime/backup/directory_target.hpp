@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Backups in a local or mounted directory.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/backup/target.hpp"

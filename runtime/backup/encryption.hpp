@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A backup's key, and the authenticated encryption of its files.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/backup/target.hpp"

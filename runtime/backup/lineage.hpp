@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Identifies the cluster and the history that a backup belongs to.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <cstdint>

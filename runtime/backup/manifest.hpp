@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The description of one backup of a whole cluster, and the names of its files.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/backup/encryption.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Decides which backups are no longer needed, and removes them.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/backup/catalog.hpp"

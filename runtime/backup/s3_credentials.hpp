@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Keeps the keys for S3 current while a backup or a restore runs.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/backup/s3_response.hpp"

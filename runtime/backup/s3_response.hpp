@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What the responses of S3 and of its token service have in common.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/http_client/connection.hpp"

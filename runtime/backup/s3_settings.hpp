@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Where a bucket is and how to sign for it, from a URL and the AWS CLI's variables.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/http_client/address.hpp"

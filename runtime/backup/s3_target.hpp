@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Backups under a prefix in a bucket of an S3-compatible store.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/backup/s3_settings.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Identifies what a path or URL holds, so that a command can name the right one for it.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A place that holds backups: a directory, or a prefix in an S3 bucket.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <chrono>

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The subcommands of `quorate backup`, and the functions that they share.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/backup/retention.hpp"

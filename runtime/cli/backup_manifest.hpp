@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The directory of a keyspace's backup: its manifest and its lock.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/backup/manifest.hpp"

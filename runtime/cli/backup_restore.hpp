@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Restores keyspaces from a backup of the whole cluster.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/backup/encryption.hpp"

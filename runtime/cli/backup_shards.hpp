@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Reads the snapshots of shards from a backup of the whole cluster, and classifies the errors of such reads.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/backup/backup_reader.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The rules of `quorate doctor` for nodes that receive a snapshot or are stuck in a batch.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/cli/diagnosis.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Parses and checks the names and hosts that `quorate cert` is given.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/cli/certified.hpp"

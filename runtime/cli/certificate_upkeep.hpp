@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // quorate cert ensure: issues missing certificates and renews expiring ones, in a directory or in Secrets.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/cli/command.hpp"

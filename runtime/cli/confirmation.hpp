@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Asks before a keyspace loses data.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <string>

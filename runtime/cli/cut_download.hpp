@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Takes a consistent cut, and downloads its snapshots through any node.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/cli/asking.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The snapshots that make up a cut, and their verification.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/backup/backup_reader.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The nodes of `quorate dev`: their ports, configuration and processes.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/cli/command.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The folder of `quorate dev`, with the configuration, certificates, data and logs.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/cli/descriptors.hpp"

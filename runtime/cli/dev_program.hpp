@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // quorate dev --program: runs a user's program, and rolls each new build of it out.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/cli/command.hpp"

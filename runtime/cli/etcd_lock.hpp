@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The keys of etcd's locks, for `quorate lock --etcd`: each contender has one, and the oldest holds the lock.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/cli/asking.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Chooses the key ranges in which an import reads an etcd.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Waits for keyspaces to change.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/cli/command.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // `quorate watch` for all shards of a keyspace.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/cli/keys.hpp"

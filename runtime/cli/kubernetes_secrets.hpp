@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Reads and writes the Secrets of the Kubernetes namespace in which this process runs.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/cli/endpoints.hpp"

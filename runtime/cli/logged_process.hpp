@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A child process whose output goes to a file.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/cli/descriptors.hpp"

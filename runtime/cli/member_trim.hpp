@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // quorate member trim: removes the numbered nodes beyond a count, before an orchestrator stops them.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/cli/command.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The rules of `quorate doctor` for programs, and for handlers that crash, hang or are not deterministic.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/cli/diagnosis.hpp"

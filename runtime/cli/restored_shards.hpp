@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Decides how many shards a restore gives a keyspace.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/cli/backup_manifest.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Room for the snapshots and keys that pass through the client.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/cli/descriptors.hpp"

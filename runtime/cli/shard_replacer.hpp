@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Gives the shards of a keyspace new data, from snapshot files or none.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/backup/target.hpp"

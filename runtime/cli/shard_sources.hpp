@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Finds the replicas of a keyspace's shards, and downloads their snapshots.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/cli/cluster_survey.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Checks a snapshot with the code that restores it, and summarizes it.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/cli/descriptors.hpp"

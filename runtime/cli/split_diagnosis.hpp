@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The rules of `quorate doctor` for splits, and for keyspaces that need one. Each appends to `findings`.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/cli/diagnosis.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Continues the work on a shard in its successors when the keyspace is split.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/cli/asking.hpp"

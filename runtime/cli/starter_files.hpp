@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The files of samples/starter, which cmake/starter.cmake builds into the program.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <string_view>

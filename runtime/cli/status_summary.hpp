@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The sentences that `quorate status` adds on a terminal.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/cli/asking.hpp"

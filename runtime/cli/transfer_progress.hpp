@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Shows how far a long transfer is, on a terminal or in the log of a job.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/cli/output.hpp"

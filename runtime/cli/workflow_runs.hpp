@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Lists the runs of workflows, for `quorate workflow` and `quorate doctor`.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/cli/command.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Detects a call that would wait for the thread that makes it.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <stdexcept>

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A client's calls of pools, without actors, threads and clocks.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/messages/pool_messages.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Turns the rows of the key-value store's history into the events of a watch.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/client/kv.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Escapes the characters with which a user's text could command a terminal or disguise a line.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/encoding/hex.hpp"

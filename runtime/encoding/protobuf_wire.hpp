@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Reads and writes Protobuf's wire format in place, so that keys and values are copied only once.
 // Source: https://protobuf.dev/programming-guides/encoding/
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/encoding/varint.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Converts text files in UTF-16, as Windows programs save them, to UTF-8.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <optional>

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Decodes and validates UTF-8.
 // Source: The Unicode Standard 15.0, table 3-7.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <cstddef>

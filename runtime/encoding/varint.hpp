@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Base-128 numbers: seven bits in each byte, the lowest first, and the top bit set if another byte follows.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <bit>

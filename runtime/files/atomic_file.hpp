@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Replaces a file so that readers and crashes see either the old content or the new.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <sys/types.h>

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The memory and processors that this process may use.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <cstdint>

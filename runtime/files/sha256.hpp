@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // SHA-256 of data that comes in pieces.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/ensure.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Runs a request_guard to its decision, through the steps that an event loop cannot take at once.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/gateway/port_thread.hpp"

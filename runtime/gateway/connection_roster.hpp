@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Decides which connections of a client port may stay, by who uses them.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/ids.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The interface through which a client protocol takes consistent backups.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/traffic.hpp"

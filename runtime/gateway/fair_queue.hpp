@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Lets requests wait for one of a limited number of slots, with users taking turns.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/gateway/fair_share.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Divides a limited resource among users, so that no single user can take all of it.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/ensure.hpp"

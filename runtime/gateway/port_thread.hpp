@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What a request channel needs of the event loop of its port.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/ids.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The path of a client's request from a port to its node and back.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/gateway/access_checker.hpp"

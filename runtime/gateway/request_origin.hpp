@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What a client port tells its request channel about one request, and what it gets back.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/auth/request_guard.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Chooses the requests to trace, and reports the traced and the slow ones to the node.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/prng.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The event streams that a client port has open at its node.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/traffic.hpp"

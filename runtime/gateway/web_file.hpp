@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A static file that a port serves.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <string_view>

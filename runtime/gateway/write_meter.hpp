@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Counts a client port's writes for the node's metrics.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/gateway/write_gaps.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Lets Quorate's own tools reach the endpoints that a program has replaced.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/http_client/connection.hpp"

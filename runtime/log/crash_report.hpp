@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Names the command or query in which a process crashes.
-// Internal header: it may change in any release.
 #pragma once
 
 namespace quorate {

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Reports the node addresses that have changed in the spec since the last start.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/journal.hpp"

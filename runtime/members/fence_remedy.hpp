@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The causes and remedies that a fenced node names.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <cstdint>

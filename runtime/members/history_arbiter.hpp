@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Decides, from the peers' handshakes, which of two histories stops when they meet.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/ids.hpp"

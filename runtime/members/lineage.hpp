@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Names and orders the histories of a cluster. A bootstrap, a restore and a forced recovery each begin one.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/messages.pb.h"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The member IDs, peer URLs and invitations that the etcd API keeps in the epoch record.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/members/epoch_record.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Compares a node's calendar clock with those that the voters report in their hellos.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/ids.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Carries the state of shard replicas between nodes, in heartbeats.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/messages.pb.h"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Stands in for members that are absent when a restored etcd cluster bootstraps. See docs/internals/reconfiguration.md.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/hash.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Chooses where revisions continue after a restore, a forced recovery or the re-creation of a keyspace.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <algorithm>

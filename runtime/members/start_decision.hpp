@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What a node does at its start, given its flags, its disk and what its peers say.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/ids.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What a program needs to know about an error beside its code. Only people read the error's text.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/payload.hpp"

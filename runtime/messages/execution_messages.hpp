@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Tells a replica that another thread has executed its batch.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/traffic.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Marks the part of a log line that comes from a handler, and so may have keys and other data of users.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <string>

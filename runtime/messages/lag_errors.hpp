@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The errors of a lagging node and of an overloaded group. Releases up to 0.5 recognize them by their prefixes,
 // which therefore must not change.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/ids.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // How far a replica is behind its group, and what follows from that.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/traffic.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The messages between a pool router, a node's pool service and its supervisor.
-// Internal header: it may change in any release.
 #pragma once
 //
 //   pool_router                     pool_service                      supervisor

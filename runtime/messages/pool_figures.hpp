@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What a node's metrics show of its pools.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/errors.hpp"

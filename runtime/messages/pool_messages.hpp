@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The messages between the callers of pools and the node that routes for them.
-// Internal header: it may change in any release.
 #pragma once
 //
 //   client --pool_requests--> client_service --pool_submission--> router --admitted_calls--> pool_router

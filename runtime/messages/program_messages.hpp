@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What operators learn of a group's programs and handlers, and what they can ask for.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/crash_notes.hpp"

@@ -3,7 +3,6 @@
 //
 // A notice travels like the query's result, under the query's ID with one bit set. No query has such an ID, so
 // callers of older releases ignore it. Notices may be lost or late; the caller then only repeats the query.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/traffic.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Builds a shard's group from its row, and replays a group's log without running its roles.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/messages/local_messages.hpp"

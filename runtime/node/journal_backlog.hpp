@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Bounds the memory that peers' messages take while the journal waits for the disk.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/address.hpp"

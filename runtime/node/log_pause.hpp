@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Decides when a node with a full disk stops following the log of group 0.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/disk_backed.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Finds a shard that replays differently before the node changes anything.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/node/node_setup.hpp"

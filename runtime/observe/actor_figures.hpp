@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What one node knows about the load and the backlog of its replicated actors.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/time_counts.hpp"

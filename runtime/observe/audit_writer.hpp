@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Writes the files of the audit log on a thread of its own.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <chrono>

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The damage that a node has found in its journal and on its connections.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <cstdint>

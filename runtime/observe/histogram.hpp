@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Converts counted times to Prometheus' form.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/time_counts.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Decides whether a rollout may go on from a node with pools.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/messages/health_check.hpp"

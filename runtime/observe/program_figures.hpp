@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What one node knows about its groups' programs, and about faults of their handlers.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/messages/program_messages.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What the status endpoints and the metrics show of snapshots that a node receives.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/observe/shard_board.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What the status endpoints and the console show of a keyspace's splits.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/shards/keyspace_status.hpp"

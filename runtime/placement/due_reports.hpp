@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Decides what group 0 has yet to learn about a shard replica. The reconciler sends and repeats the reports.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/shards/replica_messages.hpp"

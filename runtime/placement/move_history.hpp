@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Remembers the recent moves that must keep the planner from acting again too soon.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/shards/shard_view.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Decides whether a node that has missed a split can still make the children from its replica of the parent.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/shards/shard_view.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Decides when a shard replica on a full disk pauses.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/shards/replica_messages.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The reconciler's assignments in the journal, for a node whose roles do not run.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/journal.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The steps of a split that the planner takes.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/placement/cluster_state.hpp"

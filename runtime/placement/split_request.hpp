@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // An operator's request to split a keyspace: its validation and its result.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/placement/admin_decision.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The options of a node's HTTP port that follow from its configuration.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/edges/http/http_options.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // How a starting node gets past the access control of members whose HTTP port has no TLS.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/messages.pb.h"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // How a node with data returns to a cluster that has gone on without it.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/recovery/node_storage.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Gathers the inputs of members/start_decision.hpp, and carries out its decisions.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/members/start_decision.hpp"

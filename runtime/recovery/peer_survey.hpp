@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Asks other nodes, at their HTTP ports, what they have.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/members/start_decision.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Lends out a stored state for changes that are then discarded.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/store.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Writes a snapshot into a store while it arrives.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/recovery/snapshot_file.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The end of a replica's log: batches that are ordered, and not yet executed.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/journal.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What a replica remembers of a batch's execution, in order to check a replay.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Decides on which thread a batch runs, and which state is visible meanwhile.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/replica/read_probe.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Refuses the calls of a batch, and the queries, that have crashed or are suspended.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/handler_guard.hpp"

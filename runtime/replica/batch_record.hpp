@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What the user code has contributed to a batch, so that another replica can apply it without that code.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/crash_notes.hpp"

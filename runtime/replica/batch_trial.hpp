@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Executes batches without changing the state, to obtain their records.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/replica/executor.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Tells whether a shard's replica still lacks what it missed while it was down or paused.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/messages.pb.h"

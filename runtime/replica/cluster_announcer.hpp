@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Passes the shard map and the members from group 0's state to the reconciler.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/replica/replica_view.hpp"

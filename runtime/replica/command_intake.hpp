@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Tracks the commands that were submitted to a replica, until they are executed or withdrawn.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/replica/replica_view.hpp"

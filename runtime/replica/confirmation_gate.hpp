@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Keeps a replica's messages and events from leaving its group before a majority has the same state.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/outbox.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Decides whether a snapshot fits on the disk, and how much space catch-up may use.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/disk_backed.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A replica's part in a backup's consistent cut; see runtime/shards/cuts.proto.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/replica/cut_views.hpp"

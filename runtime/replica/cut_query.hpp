@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The query that reads a group's view of a cut, page by page.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/store.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The views that a replica keeps for backups.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/outbox.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What a replica does when the members' hash chains differ in a group with user code.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/replica/dispute_inquiry.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Finds the first batch at which the members' states differ, the call that has caused it, and the state that holds.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/messages/program_messages.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Keeps the record of a forced epoch of group 0 when the next forced recovery takes its row.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/journal.hpp"

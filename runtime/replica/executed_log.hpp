@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The log of the batches that a replica has executed: replay, service to peers and truncation.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/replica/flush_schedule.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The threads on which a group's batches and reads run.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/ids.hpp"

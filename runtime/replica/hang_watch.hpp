@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Notices a call of user code that does not return.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/messages/program_messages.hpp"

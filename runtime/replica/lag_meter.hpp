@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Measures how far each node of a group is behind, in time.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/messages/lag_status.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The messages that a replica cannot handle while a batch is running.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/outbox.hpp"

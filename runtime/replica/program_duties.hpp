@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Keeps a group's replicas equal when its handlers differ, crash or are not deterministic.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/replica/batch_trial.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The log's lines about a group's programs.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/outbox.hpp"

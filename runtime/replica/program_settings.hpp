@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What a replica knows of the program that it runs in.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/ids.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // How the log changes a group's wire::ProgramState.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/messages.pb.h"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Decides when a replica reports its position, and to which nodes.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/replica/replica_view.hpp"

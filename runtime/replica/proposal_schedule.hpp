@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Decides which member proposes a change of a shard's record, and when it repeats it.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/messages.pb.h"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Numbers the questions that a replica puts into its progress reports.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/ids.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Decides when a linearizable read may run.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/replica/pending_reads.hpp"

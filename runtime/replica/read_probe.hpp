@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Decides when linearizable reads may use the state before a slow batch.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/ids.hpp"

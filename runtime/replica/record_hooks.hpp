@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Calls the hooks by which a state machine follows the changes of its group's epoch record.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/messages.pb.h"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The pace at which a replica proposes a finding about a call, until the state lists it.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/messages/program_messages.hpp"

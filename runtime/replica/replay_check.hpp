@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Checks that a replay of the log has the results of the first execution.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/journal.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What a replica's parts may know of it, and what they may send.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/members.hpp"

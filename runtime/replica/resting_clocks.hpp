@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Measures the time that a shard's replicated clocks miss while they rest.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/state_machine.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Obtains the result of a batch that a replica may not execute by itself.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/replica/result_leader.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Keeps the results of executed batches for the replicas that cannot execute them.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/role_limits.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Chooses the member whose handlers compute the results that a group agrees on.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/replica/result_votes.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Paxos on the results of batches.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/journal.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The conditions that keyspaces put on a reconfiguration of the cluster.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/replica/reconfiguration_planner.hpp"

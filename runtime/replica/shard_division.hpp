@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Makes a copy of a shard's state into the state of one of its descendants.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/state_machine.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Measures the keys and the write rate of a shard's replica.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/command.hpp"

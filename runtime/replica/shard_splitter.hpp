@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Decides when a member proposes the next step of its shard's split.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/store.hpp"

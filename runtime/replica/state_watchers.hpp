@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Gives the feed and the timekeeper new views of the state.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/replica/feed_backlog.hpp"

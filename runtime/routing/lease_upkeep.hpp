@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Recognizes the commands that an overloaded shard still admits, so that overload costs no client its lock.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/service.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Compares the response times of a shard's members.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/routing/routing_context.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Decides which calls of pools a node admits.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/messages/pool_messages.hpp"

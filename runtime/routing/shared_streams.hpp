@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Serves many streams of single keys from one subscription per group.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/messages/feed_messages.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Password hashes that etcd can read and write.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/secrets/secret_text.hpp"

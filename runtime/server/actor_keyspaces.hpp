@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Finds the keyspaces that cannot run the actors whose classes name them.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/framework/replicated/actor_definition.hpp"

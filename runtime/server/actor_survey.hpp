@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Reads the meters of a node's actors, and the backlog in the stores of its groups.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/state_machine.hpp"

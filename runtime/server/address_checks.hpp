@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Checks at startup that peers and clients can use a node's addresses.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/log/node_logger.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Turns the figures of a node's disks and shard stores into what its reconciler and the planners need.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/shards/replica_messages.hpp"

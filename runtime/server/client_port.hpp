@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A server for clients that a module adds to a node.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/server/node_boot.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The calendar time by which a node issues and expires tokens, and dates backups.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/messages.pb.h"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Connects the log lines and spans of a program's handlers to a node's log and tracer.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/framework/effects/handler_outlet.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Gathers what GET /cluster says about a node's history.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/observe/cluster_page.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Protects an embedded node from the `exit` and `fork` calls of its program.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/spec/cluster_spec.hpp"

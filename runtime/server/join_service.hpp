@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Serves joining nodes on the peer port.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/edges/http/http_routes.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A node's part in consistent backups.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/auth/authenticator.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Identifies a node's program, and maps the file that notes its calls of user code.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/log/node_logger.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Restores a starting node from any kind of backup.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/recovery/backup.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Runs the scrub of a node's journal.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/log/node_logger.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Prepares the timers and messages of a group that is being restored.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/framework/effects/effect_tables.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Removes the nodes that a lower count in the config files has made surplus.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/gateway/admin_backend.hpp"

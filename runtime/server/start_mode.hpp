@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The steps of a node's start that depend on how the node is configured and finds its peers.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/server/node_boot.hpp"

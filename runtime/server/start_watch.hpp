@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Completes a node's start decision while the node runs.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/node/shell/node_host.hpp"

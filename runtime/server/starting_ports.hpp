@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Answers the clients of a node whose start takes a while.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/edges/http/http_gateway.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Reads the groups of a node whose roles do not run: one that is fenced, or about to leave its history.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/node/node_setup.hpp"

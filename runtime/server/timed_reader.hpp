@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Lets status pages read the disk without hanging with it.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/fatal_storage_error.hpp"

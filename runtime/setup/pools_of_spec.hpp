@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Combines a program's pools with the config file's options.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/framework/pools/pool_setup.hpp"

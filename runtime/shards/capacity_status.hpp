@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Explains to operators which limit of disk space or file descriptors keeps a replica from moving.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/shards/shard_view.hpp"

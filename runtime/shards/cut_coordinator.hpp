@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Brings all groups to a consistent cut.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/traffic.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Which shards a cut may leave out.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <cstdint>

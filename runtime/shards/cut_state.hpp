@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A group's replicated part in consistent cuts.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/command.hpp"

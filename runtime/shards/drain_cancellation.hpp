@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Ends the drain of a node, so that it stays in the cluster.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/shards/map_editor.hpp"

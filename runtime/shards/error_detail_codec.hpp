@@ -3,7 +3,6 @@
 //
 // A message with errors ends with one detail for each of them, where earlier releases ignore it. So a message that has
 // errors but no details is from such a release, and only then are the details taken from the texts.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/errors.hpp"

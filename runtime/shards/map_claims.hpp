@@ -9,7 +9,6 @@
 //
 // A claim may be outdated, and so may the map. Neither is trusted: while a row is lost, no replica starts or is erased, and
 // no request is routed. Only a majority of the shard's newest epoch can order the plan, and it has every acknowledged write.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/shards/map_editor.hpp"

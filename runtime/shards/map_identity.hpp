@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The identity that distinguishes a keyspace from all others, also from those of the same name.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/hash.hpp"

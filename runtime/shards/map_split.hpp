@@ -8,7 +8,6 @@
 //
 // Invariant: no child of an unsealed parent has finished a plan, and the parent serves only while it has both children. A child
 // gets its state only from the seal, so a key is never served by two groups.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/shards/map_editor.hpp"

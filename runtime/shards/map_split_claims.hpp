@@ -10,7 +10,6 @@
 // A parent gets the group IDs of the lost history's children only from a claim that names both it and them. Contiguity would
 // reveal the IDs sooner, but a restore in either history may have replaced the parent. Its clones would then share their IDs
 // with the clones of another store.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/shards/map_editor.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What the shards' health means for a change of the cluster's nodes: whether it may begin, and when it is done.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/shards/shard_health.hpp"

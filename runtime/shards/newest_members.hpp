@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Visits the members of a shard's newest known epoch, without copying them.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/shards/shard_room.hpp"

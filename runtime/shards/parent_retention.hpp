@@ -4,7 +4,6 @@
 // A member that has missed the split has only the parent. That may be the last copy of the keys, and with the parent's log the
 // member makes its children without copying them. So the parent's row stays until each of its holders has the state of all
 // shards that descend from it, or has left them.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/shards/shard_view.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What a node's router passes on to its pool roles from group 0.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/shards/keyspace_messages.hpp"

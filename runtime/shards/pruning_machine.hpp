@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Has a shard erase the rows that a split has given to other shards.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/state_machine.hpp"

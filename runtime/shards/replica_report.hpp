@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What a node tells other nodes about its shard replicas.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/ids.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // How the shards of a keyspace descend from those that it had before a split.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/ensure.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A shard's number means something only together with the keyspace's number of shards.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/errors.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The one rule that decides which replicas of a shard serve, and whether the shard is available.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/shards/shard_view.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Decides from the nodes' reports whether a shard has the disk space to grow, and how much a copy of it needs.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/shards/shard_view.hpp"

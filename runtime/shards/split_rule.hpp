@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The rule by which a keyspace needs more shards, shared by the planner and by quorate doctor.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <algorithm>

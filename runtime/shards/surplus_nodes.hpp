@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The rules for removing numbered nodes beyond a count, shared by the nodes and by quorate member trim.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What a shard waits for: as a value for programs, and in the words of its status. The `quorate` command of releases
 // up to 0.5 looks for these words, so they must not change.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <algorithm>

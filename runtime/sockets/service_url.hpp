@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The URLs at which etcd's flags and API place a server.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Replaces environment variables and placeholders in one value of a config file.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/errors.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What must be known of an event row to pass it only to the streams of its keys.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The rows of a state that go into a snapshot file.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/messages.pb.h"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Receives another node's RocksDB checkpoint, and puts it in the place of an empty database.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/state_files.hpp"

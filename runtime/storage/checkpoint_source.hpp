@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Sends a RocksDB checkpoint as it is.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/state_files.hpp"

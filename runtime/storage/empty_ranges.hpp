@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Remembers where a database has only tombstones, so that scans can jump over them.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/key_less.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Remembers when ranges of keys were erased.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/storage/row_table.hpp"

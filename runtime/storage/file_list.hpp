@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The list of files at the start of a checkpoint's stream.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Tracks what the next flush of a database would cost.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/store.hpp"

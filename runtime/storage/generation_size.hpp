@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Estimates the sizes of the two states in a rocks_store's database.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/disk_backed.hpp"

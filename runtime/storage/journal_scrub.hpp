@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Finds and repairs damage in the files of an open journal.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/outbox.hpp"

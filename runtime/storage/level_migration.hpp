@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Moves tables out of levels that a store of its size does not need.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <rocksdb/metadata.h>

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The table and blob files that a store shares with others through hard links.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <array>

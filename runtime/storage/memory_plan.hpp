@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Divides `cluster.limits.store-memory` among memtables and caches.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Moves the data of a replaced node out of the way, within its data directory.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/storage/durable_files.hpp"

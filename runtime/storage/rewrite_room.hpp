@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Decides whether a store has the room to rewrite files that it shares with other stores.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <cstdint>

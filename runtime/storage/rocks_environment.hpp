@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The file system through which RocksDB writes.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <rocksdb/env.h>

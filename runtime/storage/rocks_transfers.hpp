@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The snapshots and file copies that enter or leave a rocks_store.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/store.hpp"

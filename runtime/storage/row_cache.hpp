@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Keeps a store's small rows in memory, for commands and for reads of its views.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/store.hpp"

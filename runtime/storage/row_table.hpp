@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The hash table behind one lock of a row cache.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <cstdint>

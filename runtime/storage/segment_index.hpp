@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The live rows of a segment journal, and the locations of their batches.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/journal.hpp"

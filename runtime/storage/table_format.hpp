@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The format of RocksDB's files that every build writes, and the refusal of formats that a build cannot read.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/errors.hpp"

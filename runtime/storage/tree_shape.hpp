@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Sizes a store's memtables and upper levels by the size of its tables.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/storage/rocks_database.hpp"

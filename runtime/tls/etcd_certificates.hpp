@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Applies `etcd_tls` with OpenSSL. Internal to runtime/tls.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/tls/etcd_tls.hpp"

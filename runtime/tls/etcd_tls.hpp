@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Certificates that an installer has made for etcd, and the rules that etcd's flags set for them.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/tls/certificates.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Writes a user's name into a certificate's URI and into the names of its files.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <optional>

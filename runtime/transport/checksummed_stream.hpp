@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Protects a plain connection on the peer port with CRC-32C.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/sockets/byte_stream.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The request of a node that is not yet a peer, and its response, on the peer port.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/errors.hpp"

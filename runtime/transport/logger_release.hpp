@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Keeps a thread from holding on to an actor system that another thread may destroy.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <caf/logger.hpp>

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Translates between the CAF type IDs of this process and those on connections between nodes.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/transport/frame.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Cross-origin resource sharing (CORS) for the web pages that the configuration allows.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/edges/http/http_answer.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Recognizes the requests that a browser sends for a web page of another origin.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/edges/http/http_headers.hpp"

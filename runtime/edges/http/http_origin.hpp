@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // An HTTP request that is in the request channel.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/edges/http/http_routes.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Carries the letters in a group's outbox to their shards.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/traffic.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Decides which member of a group does a job that any of them could do.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/members.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Lists and repairs a group's timers, messages, dead letters and consumers, for administrators.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/framework/effects/effect_tables.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The layout of the rows with timers, messages and events, within the service that hosts replicated actors.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/bytes.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The timers, messages and dead letters in a group's replicated state.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/state_machine.hpp"

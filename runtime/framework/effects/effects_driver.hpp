@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Decides when a member of a group proposes its due timers and delivers its messages.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/state_machine.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The limits and encodings of the requests that list, show and correct an actor's entities.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/framework/effects/effect_rows.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Erases handled events: beyond the retention that an operator has set, and when disk space is short.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/disk_backed.hpp"

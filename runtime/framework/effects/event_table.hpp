@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The events that a group's actors have published, and the cursors of their consumers.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/access.hpp"

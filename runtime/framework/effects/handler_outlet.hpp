@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Takes the log lines and spans of a node's handlers. Nothing that a handler computes depends on it.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/ids.hpp"

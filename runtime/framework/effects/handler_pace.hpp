@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Limits how long timers and messages keep a group from its clients' commands.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/hash.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Estimates the latest calendar time that a majority of a group's members has reached.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/members.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Merges the pages of a listing that several shards have returned.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <algorithm>

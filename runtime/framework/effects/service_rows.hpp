@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Reads the rows of the actors' service from outside the state machine.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/framework/effects/effect_rows.hpp"

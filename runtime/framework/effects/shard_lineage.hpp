@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Decides which of the timers, letters and events that a shard has inherited in a split are its own.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/framework/effects/effect_rows.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The replicated side of singletons: their leases, and the fences that check their tokens.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/state_machine.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The limits, encoding and permissions of the messages that every workflow handles.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/access/workflow_message_names.hpp"

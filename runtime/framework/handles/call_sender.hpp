@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The sender of a pool's calls, as an instance sees it.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <caf/mailbox_element.hpp>

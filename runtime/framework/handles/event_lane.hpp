@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // An event reader's state in one group.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/framework/handles/job_window.hpp"

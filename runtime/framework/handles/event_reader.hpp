@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The actor that passes the events of a replicated actor to a subscriber or a worker.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/client/backend.hpp"

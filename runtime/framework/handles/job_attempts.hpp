@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Decides when an event reader's jobs begin an attempt, and tracks the calls that are open at its receiver.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/framework/handles/event_lane.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The events of one group that a reader has taken from the stream, and the order in which they may run.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/framework/effects/effect_rows.hpp"

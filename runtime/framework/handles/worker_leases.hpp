@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Decides when a worker takes, renews and hands over the leases of shards.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/effects/effects.pb.h"

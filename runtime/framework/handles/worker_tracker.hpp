@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Lets the owner of a connection drain the workers that use it.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <caf/actor.hpp>

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Runs the handlers of replicated actors for clients' commands, timers and messages.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/handler_guard.hpp"

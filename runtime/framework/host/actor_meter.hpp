@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Counts and times the handlers of a node's replicated actors.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/time_counts.hpp"

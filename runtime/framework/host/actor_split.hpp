@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Divides the rows of replicated actors when their keyspace gets more shards; see actors/shard_aware.hpp.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/framework/host/command_effects.hpp"

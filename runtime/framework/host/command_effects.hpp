@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The time, timers, messages and events of one invocation of a command's handler.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/framework/effects/effect_tables.hpp"

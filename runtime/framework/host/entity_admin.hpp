@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Lists, shows and corrects the entities of one group.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/framework/effects/entity_requests.hpp"

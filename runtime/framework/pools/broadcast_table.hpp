@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Collects the nodes' results for a router's broadcasts.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/framework/pools/pool_channel.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Keeps a pool's calls away from a node on which they keep failing.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/ids.hpp"

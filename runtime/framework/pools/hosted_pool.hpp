@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What a node's pool service knows of one pool, singleton or partition, and how it reports that.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/framework/pools/pool_setup.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What the supervisor asks of the part that decides about the instances of one term.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/framework/pools/pool_setup.hpp"

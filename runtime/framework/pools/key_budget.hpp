@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Limits a node's instances of one pool of virtual actors, and chooses those that end.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/framework/pools/pool_setup.hpp"

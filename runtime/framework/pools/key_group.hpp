@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Decides what the instances of one partition of virtual actors do during one term.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/framework/pools/instance_set.hpp"

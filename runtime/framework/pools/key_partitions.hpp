@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Divides the keys of virtual actors into partitions, each of which has a lease like a singleton.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/hash.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Acquires, renews and releases the leases of a node's singletons, and of its partitions of virtual actors.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/traffic.hpp"

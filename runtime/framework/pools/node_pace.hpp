@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Measures how many calls a node or an instance gets through in a short time.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/ids.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Decides which partitions of virtual actors a node takes, so that they spread evenly and few move.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/ids.hpp"

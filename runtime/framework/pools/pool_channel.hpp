@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A router's end of the channel to one node.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/framework/pools/pool_setup.hpp"

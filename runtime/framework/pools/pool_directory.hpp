@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A router's queues, and the one that a call belongs to.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/framework/pools/pool_queue.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Holds a router's calls for one pool, and chooses their nodes.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/framework/pools/circuit_breaker.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The role that takes a node's calls of pools to their instances.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/role.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The role that runs a node's instances for the routers of all nodes.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/role.hpp"

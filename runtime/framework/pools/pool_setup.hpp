@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What a node's pool roles are made from.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/link_account.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Describes all pools as one router sees them.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/messages.pb.h"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Tells a lost message from a long one that a poll has overtaken.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/link_account.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A node's end of the channel from one boot of a router.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/framework/pools/pool_setup.hpp"

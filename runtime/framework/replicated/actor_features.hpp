@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The names and rows of the program features of replicated actors.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/bytes.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The sender of the message that a handler runs for. It is part of quorate/state.hpp.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <cstdint>

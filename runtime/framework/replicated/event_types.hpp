@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The types of events that this program can publish, so that a misspelled name is an error.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <string>

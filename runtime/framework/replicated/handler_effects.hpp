@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What a handler can do besides reading and writing its rows: the non-template part of quorate/state.hpp.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/bytes.hpp"

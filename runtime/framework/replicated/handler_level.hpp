@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The feature level under which a handler runs.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/framework/replicated/actor_definition.hpp"

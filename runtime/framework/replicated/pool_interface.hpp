@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A pool's options and messages, without its C++ types and its actors.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/framework/replicated/actor_definition.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Finds the message type in a client's request, for grants that name messages.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/framework/replicated/actor_request.hpp"

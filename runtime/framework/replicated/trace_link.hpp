@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The place in a sampled trace that a command, a message, an event or a run carries.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/encoding/trace_context.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Counts a group's stopped runs and unanswered tasks, for monitoring.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/framework/replicated/actor_definition.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A run's recorded steps and waiting signals, as one replay sees them.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/framework/workflows/run_store.hpp"

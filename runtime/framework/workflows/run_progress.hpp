@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Advances a run after a message: by its timeout, by a replay, and to its end.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/framework/host/command_effects.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Shows and lists the runs of a workflow.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/framework/workflows/run_replay.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Calls a workflow's function against the journal of a run.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/framework/workflows/run_store.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The senders that wait for a run's responses to their signals.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/framework/host/command_effects.hpp"

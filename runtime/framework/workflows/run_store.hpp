@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The rows of one run of a workflow.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/framework/effects/workflow_requests.hpp"

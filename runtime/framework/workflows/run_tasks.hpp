@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The attempts of a run's tasks: their failures, heartbeats and progress.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/framework/workflows/run_store.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Records one message for a run.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/framework/workflows/run_progress.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The times of an interval or of a cron expression. Replicas must agree on them, so no time zone or system library takes part.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <bitset>

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The limits and preconditions of a run's new steps.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/framework/workflows/run_store.hpp"

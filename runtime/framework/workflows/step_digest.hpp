@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The digests by which a replay notices that a step sends other messages than it did. They are stored, so they never change.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/hash.hpp"

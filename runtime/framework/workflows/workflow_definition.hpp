@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A workflow without its C++ types: the non-template part of quorate/flow.hpp and quorate/workflow.hpp.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/framework/replicated/handler_effects.hpp"

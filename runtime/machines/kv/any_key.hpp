@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The weakest permission on keys.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/access.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Checks a serialized request before it is parsed or replicated.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/errors.hpp"

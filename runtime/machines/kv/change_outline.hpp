@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Lets the watch of one key skip the rows of other keys.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/machines/kv/rows.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Counts the keys of a range without reading them all.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/machines/kv/count_nodes.hpp"

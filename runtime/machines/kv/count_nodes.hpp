@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The rows of the key-value store's count index.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/state_machine.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Lets commands skip long runs of deleted keys.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/state_machine.hpp"

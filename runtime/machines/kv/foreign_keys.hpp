@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The keys that a shard has inherited in a split, and that belong to another shard.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/store.hpp"

@@ -4,7 +4,6 @@
 // A split divides the keyspace's default limits among more shards, but a child still has all of its parent's revisions. So it
 // starts with its parent's limits, which fall to its own as it gets new changes. The inherited history is then forgotten
 // about when it would have been without the split. Changing these rules needs a new feature level.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/machines/kv/limits.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The limits of requests with the field `large`, up to which etcd's flags can raise the usual ones.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <cstddef>

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Lets the pages of a list at a past revision share their search of the history.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/machines/kv/history_search.hpp"

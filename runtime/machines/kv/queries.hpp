@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Answers the queries of the key-value store.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/state_machine.hpp"

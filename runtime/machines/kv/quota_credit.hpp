@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // How the history counts for the quota.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/machines/kv/rows.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The rules for leases in a keyspace, where each belongs to one routing key.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/state_machine.hpp"

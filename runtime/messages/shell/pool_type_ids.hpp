@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // CAF's numbers for the messages of pools. They go over the wire: append only.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/shell/type_ids.hpp"

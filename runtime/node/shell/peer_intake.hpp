@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Drops the messages from other nodes that a hung or full disk could not take.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/shell/shell.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Runs batches and reads on a node's thread pools.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/replica/group_threads.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The threads for queries that run user code. Another such pool executes batches.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <chrono>

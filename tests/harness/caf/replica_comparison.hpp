@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Compares the replicas of a local cluster at the end of a test.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/embed/local_cluster.hpp"

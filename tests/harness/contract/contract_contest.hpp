@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // An adversary that schedules the members' timers and messages while they compete for one position of the log.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "tests/harness/contract/contract_member.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Takes the members of one epoch through faults, and through each duty of a protocol.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "tests/harness/contract/contract_contest.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The log that a protocol has produced, and the rules for its contents.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "protocols/messages.hpp"

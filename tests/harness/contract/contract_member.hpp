@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A protocol's roles on one member, with a journal, a clock and a model of the replica.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/memory/memory_journal.hpp"

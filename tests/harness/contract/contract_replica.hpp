@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A model of a replica, which makes a protocol's requests and checks the responses.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "tests/harness/contract/contract_log.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Checks each clause of the protocol contract directly, without the rest of a node.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "tests/harness/sim/simulator.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Serializes a role's message and reads it back.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/role.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Scenarios with a slow member, a hung disk or overload.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "tests/harness/core/scenario.hpp"

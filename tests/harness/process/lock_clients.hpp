@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Clients that contend for one etcd lock with repeated, cancelled and disconnected calls.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "tests/harness/process/http_client.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Checks that the clients of one lock never held it at the same time.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "tests/harness/checks/linearizability.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A view that counts the bytes that scans visit, so that a test can charge time for them.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/store.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Checks of how well a cluster serves while its faults last.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "tests/harness/sim/cluster.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What the conformance suites of balancers and sync strategies share.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "tests/harness/core/invariant_trap.hpp"

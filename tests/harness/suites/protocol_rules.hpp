@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The rules of the protocol contract, by the names of the checks that enforce them.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <span>

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The hosts of the startup model, their network and their abstract consensus.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/members/epoch_lookup.hpp"

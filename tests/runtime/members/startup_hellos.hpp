@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The hellos between the running nodes of the startup model.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "tests/runtime/members/startup_model.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The processes of the startup model's nodes.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/prng.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Checks the rules of docs/operations/recovery.md in the startup model.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "tests/runtime/members/startup_cluster.hpp"

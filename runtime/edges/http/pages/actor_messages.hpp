@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Converts the messages and responses of replicated actors and pools from and to JSON.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/wording.hpp"

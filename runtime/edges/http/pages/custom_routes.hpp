@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // How a program's own HTTP routes coexist with the built-in ones.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/edges/http/http_page.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Converts the values and maps of entities from and to JSON, by the types that their class declares.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/framework/effects/effect_rows.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Derives OpenAPI schemas from the messages, responses and events of a program.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/edges/http/pages/schema_components.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Lets the routes for backups read from the parent of a split.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/edges/http/pages/keyspace_lookup.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Reads the parameters that select a page of an actor's rows.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/edges/http/pages/pages.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Adds the messages, signals, events and pool calls of a program to the OpenAPI document.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/edges/http/pages/schema_components.hpp"

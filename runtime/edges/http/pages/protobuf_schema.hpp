@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Derives an OpenAPI schema from a Protobuf message.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/edges/http/pages/schema_components.hpp"

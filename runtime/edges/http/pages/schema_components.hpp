@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The named schemas that a program's types add to the OpenAPI document, and the parts that schemas are built from.
-// Internal header: it may change in any release.
 // Source: OpenAPI Specification 3.0.3, "Schema Object".
 #pragma once
 

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What the routes under /workflows share.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/edges/http/http_page.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The deadlines and cancellations of the calls that an instance has open.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/errors.hpp"

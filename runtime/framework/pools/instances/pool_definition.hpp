@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The type-erased definition of a pool, which quorate::make_pool builds and a node runs.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/framework/pools/instances/delivered_calls.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Connects one run of a node to the program's pools.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "actors/outbox.hpp"

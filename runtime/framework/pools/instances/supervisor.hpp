@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The actor that runs a node's instances in the program's actor system.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/framework/pools/instances/pool_definition.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // How a node and its instances reach their supervisor, from any thread.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/framework/handles/actor_inbox.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Describes a program's types at run time, so that the conversion from and to JSON is compiled once, in the library.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/framework/replicated/codec/value_codec.hpp"

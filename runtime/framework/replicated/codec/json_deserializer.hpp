@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The interface of the deserializers that follow the JSON mapping of structs.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/framework/replicated/codec/inspected_type.hpp"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Converts between stored structs and JSON. docs/reference/http.md defines the mapping.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/framework/replicated/codec/inspected_type.hpp"

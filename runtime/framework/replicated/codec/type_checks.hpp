@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Compile-time checks of the types of messages and stored values.
-// Internal header: it may change in any release.
 #pragma once
 
 #include <caf/detail/stringification_inspector.hpp>

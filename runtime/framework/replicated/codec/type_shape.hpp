@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Finds the structure of a type's JSON form by watching its `inspect` function load a value.
-// Internal header: it may change in any release.
 #pragma once
 
 #include "runtime/framework/replicated/codec/inspected_type.hpp"
