@@ -7,7 +7,6 @@ option(QUORATE_TESTS "Build the tests, the benchmarks and the samples" ${PROJECT
 option(QUORATE_INSTALL "Generate install rules" ${PROJECT_IS_TOP_LEVEL})
 option(QUORATE_FUZZ "Build nothing but the targets for libFuzzer; needs clang: see tests/fuzz/run.sh" OFF)
 
-# Installed headers must also compile as C++20: see quorate_set_usage.
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)

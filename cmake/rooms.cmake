@@ -2,21 +2,24 @@
 # One library for each line of cmake/arrows: quorate_<folder>, alias quorate::<folder>, slashes written as underscores
 # (quorate::runtime_edges_http), of all .cpp and .proto files that lie directly in that folder, so that a new file needs
 # no edit here. A line that names no folder names a file pair. What they use of others' libraries stands below.
+# No installed header includes these two.
+set(boost $<BUILD_INTERFACE:Boost::headers>)
+set(json $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>)
 set(external_actors protobuf::libprotobuf)
 set(external_actors_shell CAF::core Threads::Threads)
-set(external_runtime_framework_replicated_codec CAF::core protobuf::libprotobuf nlohmann_json::nlohmann_json)
+set(external_runtime_framework_replicated_codec CAF::core protobuf::libprotobuf ${json})
 set(external_runtime_files OpenSSL::Crypto)
 set(external_runtime_tls OpenSSL::SSL OpenSSL::Crypto)
-set(external_runtime_http_client Boost::headers OpenSSL::SSL OpenSSL::Crypto Threads::Threads)
+set(external_runtime_http_client ${boost} OpenSSL::SSL OpenSSL::Crypto Threads::Threads)
 set(external_runtime_secrets quorate_external::sodium quorate_external::crypt)
-set(external_runtime_log spdlog::spdlog nlohmann_json::nlohmann_json Threads::Threads)
+set(external_runtime_log spdlog::spdlog ${json} Threads::Threads)
 # Its parser of configuration text.
 set(external_runtime_spec CAF::core)
 set(external_runtime_storage RocksDB::rocksdb-shared Threads::Threads)
-set(external_runtime_observe nlohmann_json::nlohmann_json quorate_external::prometheus-cpp-core)
+set(external_runtime_observe ${json} quorate_external::prometheus-cpp-core)
 set(external_runtime_gateway Threads::Threads)
-set(external_runtime_edges_http Boost::headers Threads::Threads)
-set(external_etcd_grpc quorate_external::nghttp2 OpenSSL::Crypto nlohmann_json::nlohmann_json Threads::Threads)
+set(external_runtime_edges_http ${boost} Threads::Threads)
+set(external_etcd_grpc quorate_external::nghttp2 OpenSSL::Crypto ${json} Threads::Threads)
 set(external_etcd_api OpenSSL::Crypto)
 set(external_etcd_files OpenSSL::Crypto)
 set(external_etcd_mode quorate_external::yaml-cpp)
@@ -24,12 +27,12 @@ set(external_etcd_node quorate_external::prometheus-cpp-core)
 set(external_runtime_effects protobuf::libprotobuf)
 set(external_runtime_etcd_files protobuf::libprotobuf)
 set(external_runtime_etcd_mode protobuf::libprotobuf)
-set(external_runtime_edges_http_pages nlohmann_json::nlohmann_json OpenSSL::Crypto)
+set(external_runtime_edges_http_pages ${json} OpenSSL::Crypto)
 # CLI11 has headers only, and nobody who links this needs them.
-set(external_runtime_cli nlohmann_json::nlohmann_json OpenSSL::Crypto Threads::Threads)
-set(external_runtime_backup Boost::headers nlohmann_json::nlohmann_json OpenSSL::Crypto Threads::Threads)
-set(external_runtime_recovery nlohmann_json::nlohmann_json)
-set(external_runtime_client nlohmann_json::nlohmann_json)
+set(external_runtime_cli ${json} OpenSSL::Crypto Threads::Threads)
+set(external_runtime_backup ${boost} ${json} OpenSSL::Crypto Threads::Threads)
+set(external_runtime_recovery ${json})
+set(external_runtime_client ${json})
 set(external_runtime_transport CAF::io OpenSSL::SSL OpenSSL::Crypto)
 
 # Compiling many files together (cmake/units) takes less than half the time from nothing, but longer after a small change.
@@ -41,19 +44,18 @@ set(quorate_umbrellas actors protocols balancers sync)
 option(QUORATE_PORTABLE_STATE "Compile Quorate and its users so that Arm computes the same state as x86" ON)
 
 # quorate_set_usage(<target> <scope>): the language standard and include paths of Quorate's headers.
-# Programs written against a release may be C++20, so the headers ask for no more.
 function(quorate_set_usage target scope)
-  target_compile_features(${target} ${scope} cxx_std_20)
+  target_compile_features(${target} ${scope} cxx_std_23)
   # Installed, both stand below one folder, so that includes read the same: "actors/ids.hpp".
   target_include_directories(${target} ${scope}
     "$<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}>" "$<INSTALL_INTERFACE:include/quorate>")
   target_include_directories(${target} SYSTEM ${scope} "$<BUILD_INTERFACE:${PROJECT_BINARY_DIR}/generated>")
 endfunction()
 
-# quorate_library(<name> [STATIC] [SOURCES <file>...] [LINK <target>...]): a library of ours, installed with the others.
+# quorate_library(<name> [STATIC] [NOT_INSTALLED] [SOURCES <file>...] [LINK <target>...]): a library of ours, installed with the others.
 # STATIC: its sources are added later.
 function(quorate_library name)
-  cmake_parse_arguments(arg "STATIC" "PUBLIC_NAME" "SOURCES;LINK" ${ARGN})
+  cmake_parse_arguments(arg "STATIC;NOT_INSTALLED" "PUBLIC_NAME" "SOURCES;LINK" ${ARGN})
   if(arg_PUBLIC_NAME)
     set(public_name ${arg_PUBLIC_NAME})
   elseif(name IN_LIST quorate_umbrellas)
@@ -86,7 +88,7 @@ function(quorate_library name)
   endif()
   target_link_libraries(${target} ${scope} ${arg_LINK})
   set_target_properties(${target} PROPERTIES EXPORT_NAME ${public_name})
-  if(QUORATE_INSTALL)
+  if(QUORATE_INSTALL AND NOT arg_NOT_INSTALLED)
     install(TARGETS ${target} EXPORT quorate ARCHIVE DESTINATION lib)
     if(scope STREQUAL PUBLIC)
       set_property(GLOBAL APPEND PROPERTY QUORATE_INSTALLED_LIBRARIES ${target})

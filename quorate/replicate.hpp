@@ -199,11 +199,9 @@ private:
   template <class Message>
   void add([[maybe_unused]] const std::shared_ptr<const Class>& instance) {
     static_assert(handles<Class, Message>, "quorate: the actor has no `on(const Message&, state&) const`");
-#ifdef QUORATE_CHECKED_KEYS
     static_assert(
         !detail::lacks_key<Class, Message>(),
         "quorate: this class has a keyspace, so define `static key(const Message&)` for each command");
-#endif
     if constexpr (handles<Class, Message>) {
       auto& handler = handlers.emplace_back();
       handler.name = message_name<Message>();

@@ -99,17 +99,8 @@ public:
   explicit test_cluster(const test_options& options = {}, Parts... parts)
       : test_cluster(std::in_place, make_program(std::move(parts)...), options) {}
 
-  /// Compares the replicas, which differ if a handler is not deterministic. In a project with `find_package(quorate 0.6)` or
-  /// later, a difference throws std::runtime_error. Otherwise it prints a warning.
-#ifdef QUORATE_CHECKED_REPLICAS
-  ~test_cluster() noexcept(false) {
-    compare_replicas(true);
-  }
-#else
-  ~test_cluster() {
-    compare_replicas(false);
-  }
-#endif
+  /// Compares the replicas, and throws std::runtime_error if they differ, as they do if a handler is not deterministic.
+  ~test_cluster() noexcept(false);
 
   /// Queues a request without running the cluster. All requests of a fixture have the same sender.
   template <class Handle, class Message, class Response = detail::handle_response_t<Handle, Message>>
@@ -220,7 +211,6 @@ private:
 
   void restart_with(int node, cluster_program program);
   void restart_crashed_nodes();
-  void compare_replicas(bool may_throw);
   void check_replays(const replicated_actor& workflow);
   void run_as_sender(std::function<void(caf::event_based_actor*)> task);
 

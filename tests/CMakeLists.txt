@@ -45,12 +45,12 @@ add_test(NAME tidy_clang COMMAND ${quorate_yielding} "${CMAKE_CURRENT_SOURCE_DIR
 set_tests_properties(tidy_clang PROPERTIES TIMEOUT 7200)
 add_test(NAME lint_test COMMAND ${quorate_yielding} "${CMAKE_CURRENT_SOURCE_DIR}/lint/self_test.py")
 
-quorate_test(runtime quorate::testing quorate::runtime)
-quorate_test(process quorate::testing quorate::runtime)
+quorate_test(runtime quorate::testing_processes)
+quorate_test(process quorate::testing_processes)
 add_dependencies(process_test node_programs own_node actor_node)
 
 # The public API, in a program of its own: it registers CAF's types before main.
-quorate_test(api quorate::testing)
+quorate_test(api quorate::testing_processes)
 add_executable(host_program host_program/main.cpp)
 add_executable(global_client host_program/global_client.cpp)
 target_link_libraries(host_program PRIVATE quorate::quorate)
@@ -60,7 +60,6 @@ add_dependencies(api_test node_runtime quorate_command host_program global_clien
 
 # Questions, callers and workflows, on the deterministic coordinator.
 quorate_test(workflows quorate::testing_core)
-target_compile_definitions(workflows_test PRIVATE QUORATE_CHECKED_REPLICAS)
 
 # Pools and singletons: the simulation of their roles, and their API on the deterministic coordinator.
 quorate_test(pools quorate::testing_core)
@@ -71,7 +70,7 @@ quorate_test(programs quorate::testing_core)
 quorate_fast_allocation(programs_test)
 
 # The samples that talk to real nodes.
-quorate_test(samples quorate::testing quorate::runtime)
+quorate_test(samples quorate::testing_processes)
 add_dependencies(samples_test node_programs map_reduce stream blob_node blob scheduler)
 
 # Installs what was built and builds a small project outside of this tree with it, as a user would.
@@ -145,7 +144,7 @@ endif()
 
 # Minutes of faults against real processes, in namespaces of their own. Its slow disk is a library that is loaded
 # into the nodes.
-quorate_test(fire quorate::testing quorate::runtime)
+quorate_test(fire quorate::testing_processes)
 if(TARGET fire_test)
   add_library(slow_sync MODULE preload/slow_sync.cpp)
   target_link_libraries(slow_sync PRIVATE ${CMAKE_DL_LIBS})
@@ -163,7 +162,7 @@ foreach(release IN ITEMS 0d2d66a 95101da 154213a 9d0d5fa)
 endforeach()
 
 # Power losses, on disks that a library which is loaded into the nodes records.
-quorate_test(power quorate::testing quorate::runtime)
+quorate_test(power quorate::testing_processes)
 if(TARGET power_test)
   add_library(record_disk MODULE preload/record_disk.cpp preload/recording.cpp)
   target_include_directories(record_disk PRIVATE "${PROJECT_SOURCE_DIR}")

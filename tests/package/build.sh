@@ -90,7 +90,7 @@ build_shared_clients() {
   project asio "$root/samples/asio" -DCMAKE_DISABLE_FIND_PACKAGE_CAF=ON
   # shellcheck disable=SC2162 # pkg-config escapes spaces with backslashes.
   read -a flags < <(PKG_CONFIG_PATH=$work/moved/lib/pkgconfig pkg-config --cflags --libs quorate-client)
-  "$(cached CMAKE_CXX_COMPILER)" -std=c++20 -shared -fPIC "$here/shared_client/module.cpp" "${flags[@]}" \
+  "$(cached CMAKE_CXX_COMPILER)" -std=c++23 -shared -fPIC "$here/shared_client/module.cpp" "${flags[@]}" \
     -Wl,--no-undefined,-rpath,"$work/moved/lib" -o "$work/pkg_config_module.so"
   project shared_client "$here/shared_client"
 }

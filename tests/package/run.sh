@@ -71,7 +71,7 @@ for program in counter/counter counter/counter_test tutorial/mailer tutorial/hal
 done
 "$work/counter/counter"
 "$work/counter/counter_test"
-# A project that is copied from a sample gets the checks of the current version.
+# A project that is copied from a sample asks for the version that the sample was tested with.
 version=$(sed -n 's/^CMAKE_PROJECT_VERSION:[A-Z]*=\(.*\)\..*/\1/p' "$build/CMakeCache.txt")
 if grep -r 'find_package(quorate [0-9]' "$source"/samples/*/CMakeLists.txt "$source"/docs/{operations,guides,tutorial}/*.md |
   grep -v "quorate $version "; then
@@ -130,7 +130,7 @@ struct Vote {
 $1
 quorate::box box = quorate::box::of(mine::Vote{});
 END
-  ! "${CXX:-c++}" -std=c++20 -fsyntax-only -I"$work/moved/include/quorate" "$place/nameless.cpp" 2>"$place/said" &&
+  ! "${CXX:-c++}" -std=c++23 -fsyntax-only -I"$work/moved/include/quorate" "$place/nameless.cpp" 2>"$place/said" &&
     grep -qF "M = mine::Vote" "$place/said" && grep -qF "$2" "$place/said" ||
     { echo "not said: $2"; cat "$place/said"; exit 1; }
 }

@@ -4,7 +4,7 @@
 # Each common mistake in a message type must give one error, which names the remedy.
 set -euo pipefail
 
-output=$(LC_ALL=C "${CXX:-c++}" -std=c++20 -fsyntax-only "$@" -x c++ - 2>&1 <<'END'
+output=$(LC_ALL=C "${CXX:-c++}" -std=c++23 -fsyntax-only "$@" -x c++ - 2>&1 <<'END'
 #include <quorate/codec.hpp>
 #include <quorate/messages.hpp>
 struct Omits {

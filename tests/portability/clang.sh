@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# Builds the product and a sample with Clang in build/clang, and runs them. The sample is also compiled as C++20.
+# Builds the product and a sample with Clang in build/clang, and runs them.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 export CXX=clang++-22
@@ -14,5 +14,3 @@ cmake -S . -B build/clang -G Ninja -DCMAKE_BUILD_TYPE=None --log-level=WARNING
 cmake/build.sh build/clang node_programs quorate_client counter_test
 build/clang/samples/counter/counter_test
 tests/scenarios/run.py build/clang smoke
-$CXX "$CXXFLAGS" -std=c++20 -fsyntax-only -I . -isystem build/clang/generated -isystem "$QUORATE_CAF_PREFIX/include" \
-  samples/counter/main.cpp

@@ -193,7 +193,8 @@ test_cluster::test_cluster(std::in_place_t, const cluster_program& program, cons
   finish_crashes_ = [this] { parts_->drain(); };
 }
 
-void test_cluster::compare_replicas(bool may_throw) {
+// NOLINTNEXTLINE(bugprone-exception-escape): it throws only if no other exception is on its way.
+test_cluster::~test_cluster() noexcept(false) {
   // The test has been told of a failure already.
   if (!parts_->failure.empty() || parts_->repairs_replicas ||
       std::uncaught_exceptions() > parts_->uncaught_before)
@@ -206,11 +207,8 @@ void test_cluster::compare_replicas(bool may_throw) {
     testing::run_only_nodes(system(), parts_->links, catch_up_time);
     difference = testing::differing_replicas(local_nodes());
   }
-  if (difference.empty())
-    return;
-  if (may_throw)
+  if (!difference.empty())
     throw std::runtime_error{parts_->divergence_text(difference)};
-  print_test_warning(parts_->divergence_text(difference));
 }
 
 void test_cluster::restart(int node, std::vector<replicated_actor> actors) {

@@ -2,7 +2,7 @@
 # A project that asks only for the core, with subdirectories that need durable nodes. Only configured, never built.
 cmake_minimum_required(VERSION 3.25)
 project(components CXX)
-find_package(quorate 0.5 REQUIRED COMPONENTS core)
+find_package(quorate 0.6 REQUIRED COMPONENTS core)
 if(TARGET RocksDB::rocksdb-shared OR quorate_node_FOUND)
   message(FATAL_ERROR "the component core has looked for RocksDB")
 endif()

@@ -16,13 +16,6 @@
 
 namespace quorate::detail {
 
-// The package defines this macro for a project that asks for a release without these checks.
-#ifdef QUORATE_UNCHECKED_TYPES
-inline constexpr bool checks_types = false;
-#else
-inline constexpr bool checks_types = true;
-#endif
-
 struct any_member {
   template <class T>
   operator T() const;  // NOLINT(google-explicit-constructor)
@@ -52,7 +45,7 @@ inline constexpr std::size_t initializer_count<Element[Size]> =
 /// Only the members of an aggregate without a base class can be counted. Other structs pass.
 template <class Struct, class... Listed>
 constexpr void check_all_listed() {
-  if constexpr (checks_types && std::is_aggregate_v<Struct>)
+  if constexpr (std::is_aggregate_v<Struct>)
     if constexpr (!requires { Struct{any_base<Struct>{}}; }) {
       constexpr auto one_more = (initializer_count<Listed> + ... + 1);
       constexpr auto lists_all_members = !takes_initializers<Struct>(std::make_index_sequence<one_more>{});
@@ -110,7 +103,7 @@ constexpr bool check_value_type() {
     static_assert(has_encoding,
                   "quorate: this enum has no encoding; write QUORATE_ENUM(its name) next to it");
     return has_encoding;
-  } else if constexpr (checks_types && is_unordered_set<type> && std::is_same_v<access, by::list>) {
+  } else if constexpr (is_unordered_set<type> && std::is_same_v<access, by::list>) {
     static_assert(!is_unordered_set<type>,
                   "quorate: the order of an unordered set differs between nodes; use std::set");
     return false;
