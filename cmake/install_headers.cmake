@@ -23,7 +23,7 @@ function(quorate_stage_header header text)
   endif()
 endfunction()
 
-set(folders "quorate|actors|protocols|balancers|sync|runtime|etcd|tests")
+set(folders "quorate|actors|protocols|balancers|sync|runtime|tests")
 file(STRINGS "${quorate_source_dir}/cmake/public_headers" pending REGEX "^[a-z]")
 set(found ${pending})
 while(pending)

@@ -19,14 +19,12 @@ set(external_runtime_storage RocksDB::rocksdb-shared Threads::Threads)
 set(external_runtime_observe ${json} quorate_external::prometheus-cpp-core)
 set(external_runtime_gateway Threads::Threads)
 set(external_runtime_edges_http ${boost} Threads::Threads)
-set(external_etcd_grpc quorate_external::nghttp2 OpenSSL::Crypto ${json} Threads::Threads)
-set(external_etcd_api OpenSSL::Crypto)
-set(external_etcd_files OpenSSL::Crypto)
-set(external_etcd_mode quorate_external::yaml-cpp)
-set(external_etcd_node quorate_external::prometheus-cpp-core)
+set(external_runtime_etcd_grpc quorate_external::nghttp2 OpenSSL::Crypto ${json} Threads::Threads)
+set(external_runtime_etcd_api OpenSSL::Crypto)
+set(external_runtime_etcd_files OpenSSL::Crypto)
+set(external_runtime_etcd_mode quorate_external::yaml-cpp)
+set(external_runtime_etcd_node quorate_external::prometheus-cpp-core)
 set(external_runtime_effects protobuf::libprotobuf)
-set(external_runtime_etcd_files protobuf::libprotobuf)
-set(external_runtime_etcd_mode protobuf::libprotobuf)
 set(external_runtime_edges_http_pages ${json} OpenSSL::Crypto)
 # CLI11 has headers only, and nobody who links this needs them.
 set(external_runtime_cli ${json} OpenSSL::Crypto Threads::Threads)
@@ -156,7 +154,7 @@ foreach(row IN LISTS rows)
   list(APPEND quorate_parts_of_${top} quorate_${name})
 endforeach()
 
-quorate_compiled_in(grpc_library etcd/grpc)
+quorate_compiled_in(grpc_library runtime/etcd/grpc)
 # A compiler with a system root of its own cannot use the host's wslay, which CMake may still find.
 include(CheckIncludeFileCXX)
 check_include_file_cxx(wslay/wslay.h QUORATE_WEBSOCKETS)
@@ -167,13 +165,13 @@ else()
   message(STATUS "Quorate: building without wslay; the etcd port will refuse WebSockets")
 endif()
 
-quorate_compile_quickly(quorate_runtime_cli quorate_runtime_http_client quorate_etcd_mode)
+quorate_compile_quickly(quorate_runtime_cli quorate_runtime_http_client quorate_runtime_etcd_mode)
 # These run once per process, and CLI11 and the JSON parser are slow to optimize.
 set_source_files_properties(runtime/command_line.cpp runtime/client/client_options.cpp PROPERTIES
   SKIP_UNITY_BUILD_INCLUSION ON COMPILE_OPTIONS $<$<CONFIG:Release>:-Og>)
 # These messages are not on the request path.
 foreach(source IN LISTS all_generated)
-  if(source MATCHES "/runtime/(access|etcd_files|etcd_mode|members|placement|shards)/[^/]*[.]cc$")
+  if(source MATCHES "/runtime/(access|etcd/files|etcd/mode|members|placement|shards)/[^/]*[.]cc$")
     set_property(SOURCE "${source}" APPEND PROPERTY COMPILE_OPTIONS $<$<CONFIG:Release>:-Og>)
   endif()
 endforeach()
@@ -236,7 +234,7 @@ foreach(unit IN LISTS quorate_units)
 endforeach()
 
 # Everything that a node is run with.
-quorate_library(runtime LINK ${quorate_parts_of_runtime} ${quorate_parts_of_etcd})
+quorate_library(runtime LINK ${quorate_parts_of_runtime})
 
 # quorate::core with embedded nodes and `run_process`.
 quorate_library(quorate LINK quorate_core quorate_quorate_node quorate_program_core)

@@ -3,11 +3,11 @@
 
 #include "actors/access.hpp"
 #include "actors/wording.hpp"
-#include "etcd/node/etcd_module.hpp"
 #include "runtime/backup/target.hpp"
 #include "runtime/client/callback_thread.hpp"
 #include "runtime/client/in_process_backend.hpp"
 #include "runtime/client/replaceable_backend.hpp"
+#include "runtime/etcd/node/etcd_module.hpp"
 #include "runtime/log/crash_report.hpp"
 #include "runtime/machines/actor_machine.hpp"
 #include "runtime/server/host_process.hpp"

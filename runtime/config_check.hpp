@@ -2,8 +2,8 @@
 // node_runtime --check-config: what a start would say about a config file and its certificates.
 #pragma once
 
-#include "etcd/node/etcd_check.hpp"
 #include "runtime/command_line.hpp"
+#include "runtime/etcd/node/etcd_check.hpp"
 #include "runtime/log/node_logger.hpp"
 #include "runtime/spec/cluster_spec.hpp"
 

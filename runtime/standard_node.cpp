@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The overloads of runtime/server that imply the etcd module, which that folder must not depend on.
-#include "etcd/node/etcd_module.hpp"
+#include "runtime/etcd/node/etcd_module.hpp"
 #include "runtime/server/node_admin.hpp"
 #include "runtime/server/node_monitor.hpp"
 #include "runtime/server/supervised_node.hpp"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // etcd's database and write-ahead log.
 #include "actors/memory/memory_store.hpp"
-#include "etcd/files/wal.hpp"
+#include "runtime/etcd/files/wal.hpp"
 #include "tests/fuzz/target.hpp"
 #include "tests/runtime/etcd_files/memory_files.hpp"
 

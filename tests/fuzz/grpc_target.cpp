@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The framing that the etcd port adds to HTTP, and its checks of requests.
 
-#include "etcd/api/request_check.hpp"
-#include "etcd/grpc/grpc_framing.hpp"
-#include "etcd/grpc/grpc_json.hpp"
-#include "etcd/grpc/http2_request_check.hpp"
-#include "runtime/edges/etcd/etcd.pb.h"
 #include "runtime/edges/http/http_target.hpp"
+#include "runtime/etcd/api/etcd.pb.h"
+#include "runtime/etcd/api/request_check.hpp"
+#include "runtime/etcd/grpc/grpc_framing.hpp"
+#include "runtime/etcd/grpc/grpc_json.hpp"
+#include "runtime/etcd/grpc/http2_request_check.hpp"
 #include "tests/fuzz/target.hpp"
 
 #include <algorithm>

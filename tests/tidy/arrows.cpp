@@ -18,7 +18,7 @@ const words impure_headers = {
 };
 const words impure_folders = {"caf", "spdlog", "boost", "rocksdb", "openssl", "sys", "nlohmann"};
 
-const words top_folders = {"actors", "protocols", "balancers", "sync", "runtime", "etcd", "quorate"};
+const words top_folders = {"actors", "protocols", "balancers", "sync", "runtime", "quorate"};
 
 std::string top_of(std::string_view path) {
   return std::string{path.substr(0, path.find('/'))};

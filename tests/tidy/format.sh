@@ -6,7 +6,7 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 . tests/tidy/tools.sh
 find_tool clang-format || leave_out tidy_format "there is no clang-format 14, and Debian's could not be fetched"
-files() { find actors balancers etcd protocols quorate runtime samples sync tests \( -name '*.hpp' -o -name '*.cpp' \) -not -name '.*' -print0; }
+files() { find actors balancers protocols quorate runtime samples sync tests \( -name '*.hpp' -o -name '*.cpp' \) -not -name '.*' -print0; }
 if [[ ${1:-} == --fix ]]; then
   files | xargs -0 "$tool" -i
   exit 0

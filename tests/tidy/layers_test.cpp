@@ -28,9 +28,6 @@ strings main_folders(const layer& of) {
   strings found;
   for (const auto& folder : of.folders) {
     const auto parent = folder.substr(0, folder.rfind('/'));
-    // The etcd module has only its released .proto files there.
-    if (of.name == "etcd" && folder.starts_with(runtime_prefix))
-      continue;
     if (!std::filesystem::is_directory(testing::source_dir() + "/" + folder))
       continue;
     if (parent == folder || parent == "runtime" || !of.folders.contains(parent))

@@ -63,8 +63,8 @@ tree tree_of(const fs::path& root) {
   for (const auto& entry : fs::directory_iterator(root))
     if (entry.is_regular_file())
       read_file(root, entry.path(), out);
-  for (const auto* folder : {"actors", "protocols", "balancers", "sync", "runtime", "etcd", "compat",
-                             "quorate", "samples", "tests", "cmake", "docs", ".ci"})
+  for (const auto* folder : {"actors", "protocols", "balancers", "sync", "runtime", "quorate", "samples",
+                             "tests", "cmake", "docs", ".ci"})
     if (fs::is_directory(root / folder))
       for (const auto& entry : fs::recursive_directory_iterator(root / folder))
         // Editors leave hidden files behind.
@@ -175,7 +175,7 @@ std::string fault_of_link(const tree& files, const std::string& from, const std:
 /// "protocols/lag.*".
 strings missing_files_of(const tree& files, const std::string& page) {
   static const std::regex pattern{
-      R"re(`((?:actors|protocols|balancers|sync|runtime|etcd|compat|samples|tests|cmake|docs)/[A-Za-z0-9_./-]*(?:\.\*)?)`)re"};
+      R"re(`((?:actors|protocols|balancers|sync|runtime|samples|tests|cmake|docs)/[A-Za-z0-9_./-]*(?:\.\*)?)`)re"};
   strings out;
   for (const auto& line : prose_of(page, true))
     for (auto it = std::sregex_iterator(line.begin(), line.end(), pattern); it != std::sregex_iterator();

@@ -32,8 +32,8 @@ path_set entries_of(const std::string& list) {
 }
 
 bool is_product_header(std::string_view path) {
-  const auto folders = {"quorate/", "actors/",  "protocols/", "balancers/",
-                        "sync/",    "runtime/", "etcd/",      "tests/harness/"};
+  const auto folders = {"quorate/", "actors/",  "protocols/",    "balancers/",
+                        "sync/",    "runtime/", "tests/harness/"};
   return path.ends_with(".hpp") &&
          std::ranges::any_of(folders, [path](const char* folder) { return path.starts_with(folder); });
 }

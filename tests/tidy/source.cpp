@@ -103,7 +103,7 @@ std::vector<include_line> includes_of(const source& file) {
 std::vector<source> sources_below(const fs::path& root) {
   std::vector<source> files;
   for (const auto* folder :
-       {"actors", "protocols", "balancers", "sync", "runtime", "etcd", "quorate", "samples", "tests"}) {
+       {"actors", "protocols", "balancers", "sync", "runtime", "quorate", "samples", "tests"}) {
     if (!fs::is_directory(root / folder))
       continue;
     for (const auto& entry : fs::recursive_directory_iterator(root / folder)) {

@@ -26,7 +26,7 @@ namespace fs = std::filesystem;
 
 using namespace quorate::tidy;
 
-const words product_folders = {"actors", "protocols", "balancers", "sync", "runtime", "etcd", "quorate"};
+const words product_folders = {"actors", "protocols", "balancers", "sync", "runtime", "quorate"};
 
 /// Words that say nothing about what a file is for.
 const words empty_words = {"manager", "helper", "util", "impl", "base", "common"};

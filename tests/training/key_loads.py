@@ -177,7 +177,7 @@ def range_end(prefix: str) -> str:
 
 
 class EtcdKeys(KeyClient):
-    """The field numbers are those of runtime/edges/etcd/etcd.proto."""
+    """The field numbers are those of runtime/etcd/api/etcd.proto."""
 
     def __init__(self, node: Node, prefix: str, depth: int) -> None:
         super().__init__(prefix, depth)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tests/harness/process/etcd_key_client.hpp"
 
-#include "runtime/edges/etcd/etcd.pb.h"
+#include "runtime/etcd/api/etcd.pb.h"
 
 namespace quorate::testing {
 

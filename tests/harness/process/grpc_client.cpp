@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tests/harness/process/grpc_client.hpp"
 
-#include "etcd/grpc/grpc_framing.hpp"
-#include "etcd/grpc/http2_library.hpp"
+#include "runtime/etcd/grpc/grpc_framing.hpp"
+#include "runtime/etcd/grpc/http2_library.hpp"
 #include "tests/harness/process/dialled_socket.hpp"
 
 #include <poll.h>

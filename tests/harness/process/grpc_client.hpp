@@ -2,7 +2,7 @@
 // A small gRPC client for tests and benchmarks.
 #pragma once
 
-#include "etcd/grpc/grpc_status.hpp"
+#include "runtime/etcd/grpc/grpc_status.hpp"
 
 #include <chrono>
 #include <functional>

@@ -2,7 +2,7 @@
 #include "tests/harness/process/lock_clients.hpp"
 
 #include "actors/prng.hpp"
-#include "runtime/edges/etcd/etcd.pb.h"
+#include "runtime/etcd/api/etcd.pb.h"
 #include "tests/harness/process/grpc_client.hpp"
 
 #include <sstream>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tests/process/secrecy/etcd_calls.hpp"
 
-#include "runtime/edges/etcd/etcd.pb.h"
+#include "runtime/etcd/api/etcd.pb.h"
 #include "tests/harness/process/grpc_client.hpp"
 #include "tests/process/secrecy/exceptions.hpp"
 #include "tests/source_dir.hpp"

@@ -2,8 +2,8 @@
 // etcd's files in memory.
 #pragma once
 
-#include "etcd/files/export.hpp"
-#include "etcd/files/import.hpp"
+#include "runtime/etcd/files/export.hpp"
+#include "runtime/etcd/files/import.hpp"
 
 namespace quorate::testing {
 

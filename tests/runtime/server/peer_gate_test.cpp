@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "etcd/node/peer_gate.hpp"
+#include "runtime/etcd/node/peer_gate.hpp"
 #include "runtime/members/epoch_record.hpp"
 
 #include <doctest/doctest.h>

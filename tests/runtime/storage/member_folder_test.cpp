@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "etcd/node/member_folder.hpp"
+#include "runtime/etcd/node/member_folder.hpp"
 
 #include "tests/harness/core/temporary_directory.hpp"
 

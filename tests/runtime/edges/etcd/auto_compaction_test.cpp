@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "etcd/api/auto_compaction.hpp"
+#include "runtime/etcd/api/auto_compaction.hpp"
 
 #include <doctest/doctest.h>
 

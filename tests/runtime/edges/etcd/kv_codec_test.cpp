@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Compares the in-place translation of KV messages with what Protobuf's generated code reads and writes.
-#include "etcd/api/kv_codec.hpp"
+#include "runtime/etcd/api/kv_codec.hpp"
 
 #include "actors/prng.hpp"
-#include "runtime/edges/etcd/etcd.pb.h"
+#include "runtime/etcd/api/etcd.pb.h"
 #include "runtime/machines/kv/kv.pb.h"
 #include "runtime/machines/kv/limits.hpp"
 

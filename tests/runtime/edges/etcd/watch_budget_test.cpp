@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "etcd/api/watch_budget.hpp"
+#include "runtime/etcd/api/watch_budget.hpp"
 
 #include <doctest/doctest.h>
 

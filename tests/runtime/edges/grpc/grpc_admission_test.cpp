@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Who may use a gRPC server's connections, memory and time, and who waits for them.
-#include "etcd/grpc/grpc_framing.hpp"
+#include "runtime/etcd/grpc/grpc_framing.hpp"
 #include "tests/harness/process/plain_socket.hpp"
 #include "tests/runtime/edges/grpc/grpc_test_server.hpp"
 

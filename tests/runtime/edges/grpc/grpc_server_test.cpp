@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "etcd/grpc/grpc_framing.hpp"
+#include "runtime/etcd/grpc/grpc_framing.hpp"
 #include "tests/harness/process/plain_socket.hpp"
 #include "tests/runtime/edges/grpc/grpc_test_server.hpp"
 

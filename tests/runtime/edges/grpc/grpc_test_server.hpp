@@ -2,8 +2,8 @@
 // A gRPC server with toy methods, and a client for it.
 #pragma once
 
-#include "etcd/grpc/grpc_server.hpp"
-#include "runtime/edges/etcd/etcd.pb.h"
+#include "runtime/etcd/api/etcd.pb.h"
+#include "runtime/etcd/grpc/grpc_server.hpp"
 #include "tests/harness/process/grpc_client.hpp"
 
 #include <doctest/doctest.h>
