@@ -32,7 +32,7 @@ foreach(file IN LISTS files)
   string(REGEX REPLACE "([0-9a-f][0-9a-f])" "\\\\x\\1" bytes "${bytes}")
   string(APPEND rows "    {\"${name}\", {std::string_view{\"${bytes}\", ${size}}, \"${type}\"}},\n")
 endforeach()
-file(WRITE "${OUT}" "#include \"runtime/gateway/web_file.hpp\"
+file(WRITE "${OUT}" "#include \"runtime/ports/gateway/web_file.hpp\"
 
 #include <optional>
 #include <utility>

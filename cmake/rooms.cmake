@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # One library for each line of cmake/arrows: quorate_<folder>, alias quorate::<folder>, slashes written as underscores
-# (quorate::runtime_edges_http), of all .cpp and .proto files that lie directly in that folder, so that a new file needs
+# (quorate::runtime_ports_http), of all .cpp and .proto files that lie directly in that folder, so that a new file needs
 # no edit here. A line that names no folder names a file pair. What they use of others' libraries stands below.
 # No installed header includes these two.
 set(boost $<BUILD_INTERFACE:Boost::headers>)
@@ -17,15 +17,15 @@ set(external_runtime_log spdlog::spdlog ${json} Threads::Threads)
 set(external_runtime_spec CAF::core)
 set(external_runtime_storage RocksDB::rocksdb-shared Threads::Threads)
 set(external_runtime_observe ${json} quorate_external::prometheus-cpp-core)
-set(external_runtime_gateway Threads::Threads)
-set(external_runtime_edges_http ${boost} Threads::Threads)
+set(external_runtime_ports_gateway Threads::Threads)
+set(external_runtime_ports_http ${boost} Threads::Threads)
 set(external_runtime_etcd_grpc quorate_external::nghttp2 OpenSSL::Crypto ${json} Threads::Threads)
 set(external_runtime_etcd_api OpenSSL::Crypto)
 set(external_runtime_etcd_files OpenSSL::Crypto)
 set(external_runtime_etcd_mode quorate_external::yaml-cpp)
 set(external_runtime_etcd_node quorate_external::prometheus-cpp-core)
 set(external_runtime_effects protobuf::libprotobuf)
-set(external_runtime_edges_http_pages ${json} OpenSSL::Crypto)
+set(external_runtime_ports_http_pages ${json} OpenSSL::Crypto)
 # CLI11 has headers only, and nobody who links this needs them.
 set(external_runtime_cli ${json} OpenSSL::Crypto Threads::Threads)
 set(external_runtime_backup ${boost} ${json} OpenSSL::Crypto Threads::Threads)
@@ -201,7 +201,7 @@ target_sources(${server_library} PRIVATE "${console_source}")
 # Nodes serve the manual's OpenAPI description, which pages/openapi.cpp completes.
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS docs/openapi.json)
 file(READ "${PROJECT_SOURCE_DIR}/docs/openapi.json" openapi)
-set(openapi_source "${PROJECT_BINARY_DIR}/generated/runtime/edges/http/pages/openapi_text.cpp")
+set(openapi_source "${PROJECT_BINARY_DIR}/generated/runtime/ports/http/pages/openapi_text.cpp")
 file(CONFIGURE OUTPUT "${openapi_source}" @ONLY CONTENT [[#include <string>
 namespace quorate::pages {
 std::string written_openapi_text() { return R"json(@openapi@)json"; }
@@ -209,7 +209,7 @@ std::string written_openapi_text() { return R"json(@openapi@)json"; }
 ]])
 set_source_files_properties("${openapi_source}" PROPERTIES
   SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON COMPILE_OPTIONS -Wno-overlength-strings)
-quorate_compiled_in(pages_library runtime/edges/http/pages)
+quorate_compiled_in(pages_library runtime/ports/http/pages)
 target_sources(${pages_library} PRIVATE "${openapi_source}")
 
 # A role and the actor that it becomes need each other, where the program is linked: the object behind `any_role` names

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/recovery/configured_http.hpp"
 
-#include "runtime/edges/http/pages/pages.hpp"
+#include "runtime/ports/http/pages/pages.hpp"
 
 namespace quorate {
 

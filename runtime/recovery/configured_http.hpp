@@ -2,7 +2,7 @@
 // The options of a node's HTTP port that follow from its configuration.
 #pragma once
 
-#include "runtime/edges/http/http_options.hpp"
+#include "runtime/ports/http/http_options.hpp"
 #include "runtime/spec/cluster_spec.hpp"
 
 namespace quorate {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/recovery/history_watch.hpp"
 
-#include "runtime/auth/authenticator.hpp"
 #include "runtime/members/fence_remedy.hpp"
 #include "runtime/members/founding.hpp"
+#include "runtime/ports/auth/authenticator.hpp"
 
 #include <utility>
 

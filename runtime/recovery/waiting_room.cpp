@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/recovery/waiting_room.hpp"
 
-#include "runtime/edges/http/pages/pages.hpp"
 #include "runtime/observe/metrics_page.hpp"
+#include "runtime/ports/http/pages/pages.hpp"
 
 #include <utility>
 

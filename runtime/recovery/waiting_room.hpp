@@ -2,8 +2,8 @@
 // Answers clients of a node that has nothing to serve them with yet.
 #pragma once
 
-#include "runtime/edges/http/http_gateway.hpp"
 #include "runtime/observe/cluster_page.hpp"
+#include "runtime/ports/http/http_gateway.hpp"
 
 #include <memory>
 #include <mutex>

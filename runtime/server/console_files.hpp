@@ -2,7 +2,7 @@
 // The files in runtime/console, which the program has in it (cmake/embed.cmake).
 #pragma once
 
-#include "runtime/gateway/edge_backend.hpp"
+#include "runtime/ports/gateway/edge_backend.hpp"
 
 #include <optional>
 #include <string_view>

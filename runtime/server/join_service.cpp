@@ -3,8 +3,8 @@
 
 #include "actors/ensure.hpp"
 #include "runtime/access/restricted_mode.hpp"
-#include "runtime/auth/access_control.hpp"
-#include "runtime/edges/http/pages/pages.hpp"
+#include "runtime/ports/auth/access_control.hpp"
+#include "runtime/ports/http/pages/pages.hpp"
 #include "runtime/sockets/ip_address.hpp"
 
 #include <algorithm>

@@ -2,9 +2,9 @@
 // Serves joining nodes on the peer port.
 #pragma once
 
-#include "runtime/edges/http/http_routes.hpp"
-#include "runtime/gateway/edge_backend.hpp"
-#include "runtime/gateway/side_worker.hpp"
+#include "runtime/ports/gateway/edge_backend.hpp"
+#include "runtime/ports/gateway/side_worker.hpp"
+#include "runtime/ports/http/http_routes.hpp"
 #include "runtime/transport/join_exchange.hpp"
 
 #include <memory>

@@ -3,10 +3,10 @@
 #pragma once
 
 #include "actors/state_machine.hpp"
-#include "runtime/auth/access_control.hpp"
 #include "runtime/observe/audit_log.hpp"
 #include "runtime/observe/console_board.hpp"
 #include "runtime/observe/rules_board.hpp"
+#include "runtime/ports/auth/access_control.hpp"
 #include "runtime/recovery/node_storage.hpp"
 #include "runtime/shards/shard_view.hpp"
 #include "runtime/tls/tls_context.hpp"

@@ -2,8 +2,8 @@
 // A node's administrative operations.
 #pragma once
 
-#include "runtime/gateway/admin_backend.hpp"
 #include "runtime/node/shell/node_host.hpp"
+#include "runtime/ports/gateway/admin_backend.hpp"
 #include "runtime/recovery/history_watch.hpp"
 #include "runtime/recovery/node_storage.hpp"
 #include "runtime/server/node_cuts.hpp"

@@ -2,9 +2,9 @@
 #include "runtime/server/node_cuts.hpp"
 
 #include "actors/memory/memory_store.hpp"
-#include "runtime/auth/authenticator.hpp"
 #include "runtime/members/feature_level.hpp"
 #include "runtime/observe/hexadecimal.hpp"
+#include "runtime/ports/auth/authenticator.hpp"
 #include "runtime/recovery/backup.hpp"
 #include "runtime/recovery/snapshot_file.hpp"
 #include "runtime/replica/cut_query.hpp"

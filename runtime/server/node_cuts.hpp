@@ -2,8 +2,8 @@
 // A node's part in consistent backups.
 #pragma once
 
-#include "runtime/auth/authenticator.hpp"
-#include "runtime/gateway/cut_backend.hpp"
+#include "runtime/ports/auth/authenticator.hpp"
+#include "runtime/ports/gateway/cut_backend.hpp"
 #include "runtime/recovery/node_storage.hpp"
 #include "runtime/server/timed_reader.hpp"
 #include "runtime/shards/cuts.pb.h"

@@ -3,9 +3,9 @@
 #pragma once
 
 #include "actors/service.hpp"
-#include "runtime/gateway/data_backend.hpp"
 #include "runtime/node/shell/node_host.hpp"
 #include "runtime/placement/planner_setup.hpp"
+#include "runtime/ports/gateway/data_backend.hpp"
 #include "runtime/recovery/history_watch.hpp"
 
 namespace quorate {

@@ -3,7 +3,6 @@
 
 #include "actors/hash.hpp"
 #include "actors/members.hpp"
-#include "runtime/edges/http/pages/pages.hpp"
 #include "runtime/machines/actor_machine.hpp"
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/messages/handler_lines.hpp"
@@ -11,6 +10,7 @@
 #include "runtime/observe/health_checks.hpp"
 #include "runtime/observe/metrics_page.hpp"
 #include "runtime/observe/pool_readiness.hpp"
+#include "runtime/ports/http/pages/pages.hpp"
 #include "runtime/recovery/disk_shard_stores.hpp"
 #include "runtime/server/cluster_clock.hpp"
 #include "runtime/server/history_status.hpp"

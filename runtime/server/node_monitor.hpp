@@ -2,8 +2,6 @@
 // Collects the figures of a node's parts for its status endpoints, metrics and console.
 #pragma once
 
-#include "runtime/edges/http/http_gateway.hpp"
-#include "runtime/gateway/monitor_backend.hpp"
 #include "runtime/node/shell/node_host.hpp"
 #include "runtime/observe/audit_log.hpp"
 #include "runtime/observe/cluster_page.hpp"
@@ -12,6 +10,8 @@
 #include "runtime/observe/health_checks.hpp"
 #include "runtime/observe/measures.hpp"
 #include "runtime/observe/request_tracer.hpp"
+#include "runtime/ports/gateway/monitor_backend.hpp"
+#include "runtime/ports/http/http_gateway.hpp"
 #include "runtime/recovery/node_storage.hpp"
 #include "runtime/server/actor_keyspaces.hpp"
 #include "runtime/server/actor_survey.hpp"

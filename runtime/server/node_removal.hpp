@@ -2,7 +2,7 @@
 // Removes a node from the cluster after moving its shard replicas away.
 #pragma once
 
-#include "runtime/gateway/reconfiguration.hpp"
+#include "runtime/ports/gateway/reconfiguration.hpp"
 #include "runtime/shards/keyspace_messages.hpp"
 #include "runtime/shards/shard_view.hpp"
 

@@ -2,9 +2,9 @@
 // A node's part in the backup and the restore of shards.
 #pragma once
 
-#include "runtime/auth/authenticator.hpp"
-#include "runtime/gateway/shard_backups.hpp"
 #include "runtime/node/shell/node_host.hpp"
+#include "runtime/ports/auth/authenticator.hpp"
+#include "runtime/ports/gateway/shard_backups.hpp"
 #include "runtime/recovery/node_storage.hpp"
 #include "runtime/recovery/shard_uploads.hpp"
 #include "runtime/shards/shard_settings.hpp"

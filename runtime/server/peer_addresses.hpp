@@ -3,7 +3,7 @@
 #pragma once
 
 #include "actors/messages.pb.h"
-#include "runtime/gateway/cluster_status.hpp"
+#include "runtime/ports/gateway/cluster_status.hpp"
 #include "runtime/spec/cluster_spec.hpp"
 #include "runtime/transport/transport.hpp"
 

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/server/running_node.hpp"
 
-#include "runtime/edges/http/http_backend.hpp"
-#include "runtime/edges/http/pages/custom_routes.hpp"
 #include "runtime/files/process_limits.hpp"
 #include "runtime/framework/pools/instances/pool_host.hpp"
 #include "runtime/machines/machines.hpp"
 #include "runtime/messages/shell/register_messages.hpp"
 #include "runtime/observe/console_feed.hpp"
 #include "runtime/observe/hexadecimal.hpp"
+#include "runtime/ports/http/http_backend.hpp"
+#include "runtime/ports/http/pages/custom_routes.hpp"
 #include "runtime/recovery/configured_http.hpp"
 #include "runtime/recovery/disk_shard_stores.hpp"
 #include "runtime/recovery/random_number.hpp"

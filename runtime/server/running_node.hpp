@@ -3,10 +3,10 @@
 #pragma once
 
 #include "actors/state_machine.hpp"
-#include "runtime/gateway/admin_backend.hpp"
-#include "runtime/gateway/data_backend.hpp"
-#include "runtime/gateway/reply_router.hpp"
 #include "runtime/log/node_logger.hpp"
+#include "runtime/ports/gateway/admin_backend.hpp"
+#include "runtime/ports/gateway/data_backend.hpp"
+#include "runtime/ports/gateway/reply_router.hpp"
 #include "runtime/spec/cluster_spec.hpp"
 
 #include <caf/fwd.hpp>

@@ -2,9 +2,9 @@
 // Removes the nodes that a lower count in the config files has made surplus.
 #pragma once
 
-#include "runtime/gateway/admin_backend.hpp"
 #include "runtime/log/node_logger.hpp"
 #include "runtime/node/shell/node_host.hpp"
+#include "runtime/ports/gateway/admin_backend.hpp"
 #include "runtime/recovery/history_watch.hpp"
 #include "runtime/server/node_monitor.hpp"
 #include "runtime/shards/surplus_nodes.hpp"

@@ -2,7 +2,7 @@
 // Answers the clients of a node whose start takes a while.
 #pragma once
 
-#include "runtime/edges/http/http_gateway.hpp"
+#include "runtime/ports/http/http_gateway.hpp"
 #include "runtime/server/client_port.hpp"
 #include "runtime/storage/job_thread.hpp"
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A node with a config file of release 22c6551, as clients on other hosts see it. Needs this suite's private network.
 #include "runtime/client/kv.hpp"
-#include "runtime/edges/http/pages/pages.hpp"
+#include "runtime/ports/http/pages/pages.hpp"
 #include "tests/fire/world.hpp"
 #include "tests/harness/process/process_cluster.hpp"
 #include "tests/tier.hpp"

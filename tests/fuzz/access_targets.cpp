@@ -2,7 +2,7 @@
 // Whatever says who somebody is, or what he may do.
 #include "actors/memory/memory_store.hpp"
 #include "runtime/access/rules.hpp"
-#include "runtime/edges/http/http_access.hpp"
+#include "runtime/ports/http/http_access.hpp"
 #include "runtime/tls/tls_material.hpp"
 #include "tests/fuzz/target.hpp"
 

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The framing that the etcd port adds to HTTP, and its checks of requests.
 
-#include "runtime/edges/http/http_target.hpp"
 #include "runtime/etcd/api/etcd.pb.h"
 #include "runtime/etcd/api/request_check.hpp"
 #include "runtime/etcd/grpc/grpc_framing.hpp"
 #include "runtime/etcd/grpc/grpc_json.hpp"
 #include "runtime/etcd/grpc/http2_request_check.hpp"
+#include "runtime/ports/http/http_target.hpp"
 #include "tests/fuzz/target.hpp"
 
 #include <algorithm>

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What clients send.
 
-#include "runtime/edges/http/http_options.hpp"
-#include "runtime/edges/http/http_parser.hpp"
-#include "runtime/edges/http/http_query.hpp"
-#include "runtime/edges/http/http_routes.hpp"
-#include "runtime/edges/http/json_text.hpp"
-#include "runtime/edges/http/pages/append_body.hpp"
-#include "runtime/edges/http/pages/pages.hpp"
+#include "runtime/ports/http/http_options.hpp"
+#include "runtime/ports/http/http_parser.hpp"
+#include "runtime/ports/http/http_query.hpp"
+#include "runtime/ports/http/http_routes.hpp"
+#include "runtime/ports/http/json_text.hpp"
+#include "runtime/ports/http/pages/append_body.hpp"
+#include "runtime/ports/http/pages/pages.hpp"
 #include "tests/fuzz/target.hpp"
 
 #include <array>

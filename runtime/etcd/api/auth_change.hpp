@@ -2,8 +2,8 @@
 // Admits, checks and submits the changes of etcd's Auth service.
 #pragma once
 
-#include "runtime/auth/access_requests.hpp"
 #include "runtime/etcd/api/services.hpp"
+#include "runtime/ports/auth/access_requests.hpp"
 #include "runtime/secrets/passwords.hpp"
 
 #include <functional>

@@ -3,16 +3,16 @@
 #pragma once
 
 #include "actors/event_window.hpp"
-#include "runtime/auth/request_guard.hpp"
 #include "runtime/etcd/api/errors.hpp"
 #include "runtime/etcd/api/options.hpp"
 #include "runtime/etcd/api/traffic.hpp"
 #include "runtime/etcd/grpc/grpc_server.hpp"
-#include "runtime/gateway/admin_backend.hpp"
-#include "runtime/gateway/data_backend.hpp"
-#include "runtime/gateway/monitor_backend.hpp"
-#include "runtime/gateway/request_channel.hpp"
 #include "runtime/machines/kv/rows.hpp"
+#include "runtime/ports/auth/request_guard.hpp"
+#include "runtime/ports/gateway/admin_backend.hpp"
+#include "runtime/ports/gateway/data_backend.hpp"
+#include "runtime/ports/gateway/monitor_backend.hpp"
+#include "runtime/ports/gateway/request_channel.hpp"
 
 #include <unordered_map>
 

@@ -4,8 +4,8 @@
 
 #include "actors/errors.hpp"
 #include "actors/payload.hpp"
-#include "runtime/auth/denial.hpp"
 #include "runtime/etcd/grpc/grpc_call.hpp"
+#include "runtime/ports/auth/denial.hpp"
 
 #include <string>
 #include <string_view>

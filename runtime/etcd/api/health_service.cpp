@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // grpc.health.v1 and the HTTP endpoints for probes and monitoring.
-#include "runtime/edges/http/http_target.hpp"
 #include "runtime/etcd/api/etcd.pb.h"
 #include "runtime/etcd/api/services.hpp"
 #include "runtime/messages/error_detail.hpp"
+#include "runtime/ports/http/http_target.hpp"
 
 #include <algorithm>
 #include <array>

@@ -2,8 +2,8 @@
 // The cluster in the terms of the etcd API.
 #pragma once
 
-#include "runtime/gateway/cluster_status.hpp"
 #include "runtime/members/listings.hpp"
+#include "runtime/ports/gateway/cluster_status.hpp"
 
 namespace quorate::etcd {
 

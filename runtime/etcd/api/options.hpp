@@ -3,7 +3,7 @@
 #pragma once
 
 #include "actors/traffic.hpp"
-#include "runtime/gateway/request_admission.hpp"
+#include "runtime/ports/gateway/request_admission.hpp"
 
 #include <chrono>
 #include <functional>

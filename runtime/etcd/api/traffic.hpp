@@ -3,9 +3,9 @@
 #pragma once
 
 #include "runtime/etcd/grpc/grpc_method.hpp"
-#include "runtime/gateway/cluster_status.hpp"
-#include "runtime/gateway/write_meter.hpp"
 #include "runtime/messages/etcd_traffic.hpp"
+#include "runtime/ports/gateway/cluster_status.hpp"
+#include "runtime/ports/gateway/write_meter.hpp"
 
 #include <array>
 #include <memory>

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "runtime/etcd/api/watch_index.hpp"
-#include "runtime/gateway/fair_share.hpp"
+#include "runtime/ports/gateway/fair_share.hpp"
 
 #include <variant>
 

@@ -2,7 +2,7 @@
 // Counts the bytes that connections buffer, so that their memory stays bounded.
 #pragma once
 
-#include "runtime/gateway/fair_share.hpp"
+#include "runtime/ports/gateway/fair_share.hpp"
 
 #include <algorithm>
 #include <chrono>

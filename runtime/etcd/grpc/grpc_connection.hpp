@@ -5,7 +5,7 @@
 #include "runtime/etcd/grpc/buffer_account.hpp"
 #include "runtime/etcd/grpc/grpc_exchange.hpp"
 #include "runtime/etcd/grpc/grpc_session.hpp"
-#include "runtime/gateway/connection_roster.hpp"
+#include "runtime/ports/gateway/connection_roster.hpp"
 #include "runtime/sockets/byte_stream.hpp"
 #include "runtime/sockets/socket_poll.hpp"
 

@@ -2,10 +2,10 @@
 #include "runtime/etcd/grpc/grpc_exchange.hpp"
 
 #include "actors/ensure.hpp"
-#include "runtime/edges/http/foreign_page.hpp"
-#include "runtime/edges/http/json_text.hpp"
 #include "runtime/etcd/grpc/grpc_connection.hpp"
 #include "runtime/etcd/grpc/grpc_loop.hpp"
+#include "runtime/ports/http/foreign_page.hpp"
+#include "runtime/ports/http/json_text.hpp"
 
 #include <algorithm>
 

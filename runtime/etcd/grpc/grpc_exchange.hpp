@@ -4,7 +4,7 @@
 
 #include "runtime/etcd/grpc/grpc_framing.hpp"
 #include "runtime/etcd/grpc/grpc_routes.hpp"
-#include "runtime/gateway/fair_share.hpp"
+#include "runtime/ports/gateway/fair_share.hpp"
 
 #include <atomic>
 #include <list>

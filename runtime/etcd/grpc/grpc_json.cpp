@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/etcd/grpc/grpc_json.hpp"
 
-#include "runtime/edges/http/http_output.hpp"
-#include "runtime/edges/http/json_text.hpp"
 #include "runtime/etcd/grpc/json_check.hpp"
+#include "runtime/ports/http/http_output.hpp"
+#include "runtime/ports/http/json_text.hpp"
 
 #include <google/protobuf/message.h>
 #include <google/protobuf/util/json_util.h>

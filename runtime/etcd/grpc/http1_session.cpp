@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // HTTP/1.1 for the JSON gateway and the plain endpoints: one request at a time, whose body and response may
 // both be streams.
-#include "runtime/edges/http/http_date.hpp"
-#include "runtime/edges/http/http_output.hpp"
-#include "runtime/edges/http/http_parser.hpp"
 #include "runtime/etcd/grpc/grpc_connection.hpp"
 #include "runtime/etcd/grpc/grpc_json.hpp"
 #include "runtime/etcd/grpc/grpc_loop.hpp"
 #include "runtime/etcd/grpc/grpc_session.hpp"
 #include "runtime/etcd/grpc/websocket_session.hpp"
+#include "runtime/ports/http/http_date.hpp"
+#include "runtime/ports/http/http_output.hpp"
+#include "runtime/ports/http/http_parser.hpp"
 
 namespace quorate {
 

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/etcd/grpc/http2_request_check.hpp"
 
-#include "runtime/edges/http/http_target.hpp"
 #include "runtime/etcd/grpc/grpc_framing.hpp"
 #include "runtime/etcd/grpc/http2_library.hpp"
+#include "runtime/ports/http/http_target.hpp"
 
 #include <algorithm>
 #include <array>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/etcd/grpc/json_check.hpp"
 
-#include "runtime/edges/http/json_text.hpp"
+#include "runtime/ports/http/json_text.hpp"
 
 #include <google/protobuf/descriptor.h>
 #include <nlohmann/json.hpp>

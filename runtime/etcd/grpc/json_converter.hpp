@@ -3,7 +3,7 @@
 #pragma once
 
 #include "runtime/etcd/grpc/grpc_json.hpp"
-#include "runtime/gateway/side_worker.hpp"
+#include "runtime/ports/gateway/side_worker.hpp"
 
 #include <deque>
 #include <map>

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/etcd/grpc/websocket_session.hpp"
 
-#include "runtime/edges/http/foreign_page.hpp"
 #include "runtime/encoding/base64.hpp"
 #include "runtime/etcd/grpc/grpc_connection.hpp"
+#include "runtime/ports/http/foreign_page.hpp"
 
 #include <openssl/sha.h>
 #include <strings.h>

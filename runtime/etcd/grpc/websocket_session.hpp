@@ -2,8 +2,8 @@
 // One call of the JSON gateway over a WebSocket (RFC 6455).
 #pragma once
 
-#include "runtime/edges/http/http_parser.hpp"
 #include "runtime/etcd/grpc/grpc_session.hpp"
+#include "runtime/ports/http/http_parser.hpp"
 
 namespace quorate {
 

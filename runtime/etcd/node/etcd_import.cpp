@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Makes etcd's database the state of a node that has no cluster yet, in etcd mode or from a backup.
-#include "runtime/auth/authenticator.hpp"
 #include "runtime/etcd/node/etcd_database.hpp"
 #include "runtime/etcd/node/etcd_module.hpp"
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/members/founding.hpp"
 #include "runtime/members/lineage.hpp"
+#include "runtime/ports/auth/authenticator.hpp"
 #include "runtime/recovery/backup.hpp"
 #include "runtime/recovery/random_number.hpp"
 #include "runtime/replica/executor.hpp"

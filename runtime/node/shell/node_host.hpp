@@ -4,13 +4,13 @@
 
 #include "actors/shell/shell.hpp"
 #include "actors/shell/vital_parts.hpp"
-#include "runtime/gateway/reply_router.hpp"
 #include "runtime/messages/pool_figures.hpp"
 #include "runtime/messages/shell/type_ids.hpp"
 #include "runtime/messages/traffic_counts.hpp"
 #include "runtime/node/node.hpp"
 #include "runtime/observe/shard_board.hpp"
 #include "runtime/observe/status_board.hpp"
+#include "runtime/ports/gateway/reply_router.hpp"
 #include "runtime/shards/shard_stores.hpp"
 
 #include <caf/actor_system.hpp>

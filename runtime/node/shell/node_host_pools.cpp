@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Connects a node's roles to its pools.
-#include "runtime/auth/access_control.hpp"
 #include "runtime/client/in_process_backend.hpp"
 #include "runtime/framework/pools/instances/pool_host.hpp"
 #include "runtime/framework/pools/pool_router.hpp"
@@ -8,6 +7,7 @@
 #include "runtime/messages/shell/pool_type_ids.hpp"
 #include "runtime/node/shell/node_host.hpp"
 #include "runtime/node/shell/node_runner.hpp"
+#include "runtime/ports/auth/access_control.hpp"
 #include "runtime/routing/router.hpp"
 #include "runtime/shards/pool_members.hpp"
 

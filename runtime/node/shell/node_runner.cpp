@@ -5,10 +5,10 @@
 #include "actors/shell/role_spawner.hpp"
 #include "actors/shell/shard_relay.hpp"
 #include "runtime/edges/edge.hpp"
-#include "runtime/edges/shell/client_service.hpp"
 #include "runtime/node/shell/peer_intake.hpp"
 #include "runtime/node/shell/shard_lifecycle.hpp"
 #include "runtime/placement/reconciler.hpp"
+#include "runtime/ports/native/client_service.hpp"
 #include "runtime/replica/replica.hpp"
 
 #include <caf/send.hpp>

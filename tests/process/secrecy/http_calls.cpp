@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tests/process/secrecy/http_calls.hpp"
 
-#include "runtime/edges/http/pages/pages.hpp"
 #include "runtime/encoding/hex.hpp"
 #include "runtime/machines/kv/kv.pb.h"
+#include "runtime/ports/http/pages/pages.hpp"
 #include "runtime/shards/shard_scope.hpp"
 #include "tests/harness/process/plain_socket.hpp"
 #include "tests/process/secrecy/exceptions.hpp"

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Which clusters have the built-in user, and whom the certificate "admin" names.
 #include "actors/memory/memory_store.hpp"
-#include "runtime/auth/request_guard.hpp"
 #include "runtime/etcd/files/auth_records.hpp"
 #include "runtime/members/epoch_record.hpp"
+#include "runtime/ports/auth/request_guard.hpp"
 #include "runtime/replica/executor.hpp"
 #include "tests/runtime/machines/tally_machine.hpp"
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "runtime/auth/guesses.hpp"
+#include "runtime/ports/auth/guesses.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The limits on failed logins, and the renewal of login tokens.
-#include "runtime/auth/access_requests.hpp"
-#include "runtime/auth/request_guard.hpp"
+#include "runtime/ports/auth/access_requests.hpp"
+#include "runtime/ports/auth/request_guard.hpp"
 
 #include <doctest/doctest.h>
 

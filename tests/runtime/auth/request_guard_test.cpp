@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "runtime/auth/request_guard.hpp"
+#include "runtime/ports/auth/request_guard.hpp"
 
 #include <doctest/doctest.h>
 

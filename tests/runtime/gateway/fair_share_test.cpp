@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "runtime/gateway/connection_roster.hpp"
-#include "runtime/gateway/fair_queue.hpp"
+#include "runtime/ports/gateway/connection_roster.hpp"
+#include "runtime/ports/gateway/fair_queue.hpp"
 
 #include <doctest/doctest.h>
 

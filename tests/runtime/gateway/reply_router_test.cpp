@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "runtime/gateway/reply_router.hpp"
+#include "runtime/ports/gateway/reply_router.hpp"
 
 #include <doctest/doctest.h>
 

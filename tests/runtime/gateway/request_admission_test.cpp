@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "runtime/gateway/request_admission.hpp"
+#include "runtime/ports/gateway/request_admission.hpp"
 
 #include "actors/prng.hpp"
 

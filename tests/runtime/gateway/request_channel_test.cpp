@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "runtime/gateway/request_channel.hpp"
+#include "runtime/ports/gateway/request_channel.hpp"
 
 #include "runtime/access/access.pb.h"
 #include "runtime/messages/query_notice.hpp"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "runtime/gateway/write_gaps.hpp"
+#include "runtime/ports/gateway/write_gaps.hpp"
 
 #include <doctest/doctest.h>
 

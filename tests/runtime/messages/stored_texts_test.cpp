@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/messages/stored_texts.hpp"
 
-#include "runtime/edges/http/http_answer.hpp"
-#include "runtime/gateway/reply_router.hpp"
+#include "runtime/ports/gateway/reply_router.hpp"
+#include "runtime/ports/http/http_answer.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A node with several client edges.
-#include "runtime/edges/http/http_gateway.hpp"
-#include "runtime/edges/http/pages/pages.hpp"
 #include "runtime/embed/local_cluster.hpp"
+#include "runtime/ports/http/http_gateway.hpp"
+#include "runtime/ports/http/pages/pages.hpp"
 #include "tests/runtime/edges/http/page_client.hpp"
 #include "tests/runtime/node/lone_node.hpp"
 

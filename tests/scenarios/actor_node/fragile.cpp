@@ -4,7 +4,7 @@
 #include "actors/sanitized.hpp"
 #include "quorate/node.hpp"
 #include "quorate/replicate.hpp"
-#include "runtime/edges/http/pages/pages.hpp"
+#include "runtime/ports/http/pages/pages.hpp"
 #include "runtime/process.hpp"
 #include "runtime/process_start.hpp"
 #include "tests/runtime/machines/tally_machine.hpp"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // GET /log/watch over a real socket, with a feed that the test plays.
-#include "runtime/edges/http/event_stream.hpp"
+#include "runtime/ports/http/event_stream.hpp"
 
 #include "actors/bytes.hpp"
 #include "actors/memory/memory_store.hpp"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "runtime/edges/http/http_access.hpp"
+#include "runtime/ports/http/http_access.hpp"
 
 #include <doctest/doctest.h>
 

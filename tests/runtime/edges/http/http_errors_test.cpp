@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "runtime/edges/http/http_errors.hpp"
+#include "runtime/ports/http/http_errors.hpp"
 #include "tests/source_dir.hpp"
 
 #include <doctest/doctest.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "actors/prng.hpp"
-#include "runtime/edges/http/http_date.hpp"
+#include "runtime/ports/http/http_date.hpp"
 #include "tests/runtime/edges/http/served_gateway.hpp"
 
 #include <map>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "runtime/edges/http/http_output.hpp"
+#include "runtime/ports/http/http_output.hpp"
 
 #include "actors/prng.hpp"
 

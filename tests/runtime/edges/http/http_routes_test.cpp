@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "runtime/edges/http/http_routes.hpp"
+#include "runtime/ports/http/http_routes.hpp"
 
 #include "actors/limits.hpp"
 #include "actors/prng.hpp"
-#include "runtime/edges/http/json_text.hpp"
 #include "runtime/machines/append_log_format.hpp"
+#include "runtime/ports/http/json_text.hpp"
 #include "tests/runtime/edges/http/parsed_call.hpp"
 
 using namespace quorate;

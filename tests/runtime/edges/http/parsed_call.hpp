@@ -2,9 +2,9 @@
 // Checks on what the HTTP interface makes of a request.
 #pragma once
 
-#include "runtime/edges/http/http_options.hpp"
-#include "runtime/edges/http/http_routes.hpp"
-#include "runtime/edges/http/pages/pages.hpp"
+#include "runtime/ports/http/http_options.hpp"
+#include "runtime/ports/http/http_routes.hpp"
+#include "runtime/ports/http/pages/pages.hpp"
 
 #include <doctest/doctest.h>
 #include <nlohmann/json.hpp>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Reconfigurations between the HTTP routes and the replica.
-#include "runtime/gateway/reconfiguration.hpp"
+#include "runtime/ports/gateway/reconfiguration.hpp"
 #include "tests/runtime/edges/http/parsed_call.hpp"
 #include "tests/runtime/edges/http/served_gateway.hpp"
 

@@ -2,9 +2,9 @@
 // A gateway on a real socket whose backend the test plays.
 #pragma once
 
-#include "runtime/edges/http/http_gateway.hpp"
-#include "runtime/edges/http/pages/pages.hpp"
 #include "runtime/machines/append_log_format.hpp"
+#include "runtime/ports/http/http_gateway.hpp"
+#include "runtime/ports/http/pages/pages.hpp"
 #include "tests/runtime/edges/http/page_client.hpp"
 
 #include <doctest/doctest.h>

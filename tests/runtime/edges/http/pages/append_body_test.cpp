@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "runtime/edges/http/pages/append_body.hpp"
+#include "runtime/ports/http/pages/append_body.hpp"
 
 #include "actors/limits.hpp"
 #include "actors/prng.hpp"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "runtime/edges/http/pages/json_body.hpp"
+#include "runtime/ports/http/pages/json_body.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The ranges of keys that requests name. A zero byte and an empty text have a meaning of their own in the store's messages.
-#include "runtime/edges/http/pages/kv_json.hpp"
 #include "runtime/machines/kv/reading.hpp"
+#include "runtime/ports/http/pages/kv_json.hpp"
 #include "tests/runtime/edges/http/parsed_call.hpp"
 
 namespace quorate::kv_ranges_test {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Compares the OpenAPI document with the tables of routes and errors. tests/scenarios/openapi_test.py checks the
 // responses.
-#include "runtime/edges/http/pages/pages.hpp"
+#include "runtime/ports/http/pages/pages.hpp"
 #include "tests/source_dir.hpp"
 
 #include <doctest/doctest.h>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The table of all pages, and the pages that are answered at once.
-#include "runtime/edges/http/pages/custom_routes.hpp"
-#include "runtime/edges/http/pages/pages.hpp"
+#include "runtime/ports/http/pages/custom_routes.hpp"
+#include "runtime/ports/http/pages/pages.hpp"
 
 #include "tests/runtime/edges/http/parsed_call.hpp"
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/framework/replicated/actor_request.hpp"
 #include "runtime/framework/replicated/pool_interface.hpp"
-#include "runtime/gateway/edge_backend.hpp"
 #include "runtime/messages/pools.pb.h"
+#include "runtime/ports/gateway/edge_backend.hpp"
 #include "tests/runtime/edges/http/parsed_call.hpp"
 
 namespace quorate::pool_pages_test {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What a watch makes of the key-value store's rows of changes.
 #include "actors/bytes.hpp"
-#include "runtime/edges/http/event_stream.hpp"
-#include "runtime/edges/http/pages/pages.hpp"
 #include "runtime/machines/kv/rows.hpp"
+#include "runtime/ports/http/event_stream.hpp"
+#include "runtime/ports/http/pages/pages.hpp"
 
 #include <doctest/doctest.h>
 #include <nlohmann/json.hpp>

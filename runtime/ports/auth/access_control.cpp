@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/ports/auth/access_control.hpp"
+
+#include "runtime/access/message_grants.hpp"
+#include "runtime/access/roles.hpp"
+#include "runtime/messages/stored_texts.hpp"
+
+#include <algorithm>
+
+namespace quorate {
+
+std::optional<denial> access_control::charge(const access_rules& rules, const principal& who,
+                                             std::size_t bytes, time_point now) {
+  return apply_rates(rates_, rules, who, bytes, now);
+}
+
+std::optional<denial> access_control::check_rate(const access_rules& rules, const principal& who,
+                                                 time_point now) {
+  return apply_rates(rates_, rules, who, std::nullopt, now);
+}
+
+std::optional<denial> access_control::apply_rates(user_rates& rates, const access_rules& rules,
+                                                  const principal& who, std::optional<std::size_t> bytes,
+                                                  time_point now) {
+  if (!who.name.starts_with(user_prefix))
+    return std::nullopt;
+  const auto name = std::string_view{who.name}.substr(user_prefix.size());
+  const auto* user = rules.find_user(name);
+  if (user == nullptr || (user->requests_per_second() == 0 && user->bytes_per_second() == 0))
+    return std::nullopt;
+  const std::lock_guard lock{rates_mutex_};
+  const user_rates::limits most{user->requests_per_second(), user->bytes_per_second()};
+  const auto wait = bytes ? rates.charge(name, most, *bytes, now) : rates.wait(name, most, now);
+  if (wait == duration{0})
+    return std::nullopt;
+  return denial{denial_reason::rate_limited, who.name + " exceeded the rate limit; not executed.", wait};
+}
+
+std::optional<denial> access_control::check_level(const access::Change& change) const {
+  const auto require = [this](std::uint32_t wanted, const std::string& subject) -> std::optional<denial> {
+    const auto level = setup_.level ? setup_.level() : 0;
+    if (level == 0 || level >= wanted)
+      return std::nullopt;
+    return denial{denial_reason::invalid_change, subject + " needs feature level " + std::to_string(wanted) +
+                                                     ". Upgrade all nodes, then raise the level."};
+  };
+  if (has_message_grant(change.set_role().role()))
+    return require(message_grants_level, "A grant with messages");
+  if (needs_free_names(change))
+    return require(free_names_level, "A name that is not 1 to 32 characters from a-z, 0-9, - and _");
+  if (std::ranges::any_of(change.set_role().role().grants(),
+                          [](const access::Grant& grant) { return has_verb(grant, access_verb::backup); }))
+    return require(backup_right_level, "The verb backup");
+  if (std::ranges::count(change.set_user().roles(), backup_role) > 0)
+    if (const auto current = rules(); current && current->find_role(backup_role) == nullptr)
+      return require(backup_right_level, "The built-in role backup");
+  return std::nullopt;
+}
+
+bool access_control::has_expired(const principal& who) const {
+  const auto current = who.token == 0 ? nullptr : rules();
+  if (!current)
+    return false;
+  if (!current->judged() && requires_certificate(false))
+    return true;
+  const auto now_ms = setup_.clock.now_ms();
+  renewer_.note_use(*current, who.token, now_ms);
+  return current->is_over(who, now_ms);
+}
+
+void access_control::catch_up_ended(errc result, time_point now) {
+  // Long enough for the requests that have waited to be checked again.
+  constexpr duration outdated_for = std::chrono::seconds{2};
+  // Without a majority no node knows better, so the local rules decide.
+  const auto decides =
+      result == errc::ok || (result == errc::no_quorum && (!setup_.is_cut_off || setup_.is_cut_off()));
+  outdated_until_ = decides ? time_point::min() : now + outdated_for;
+}
+
+denial access_control::confirm(denial why, time_point now) const {
+  const auto rests_on_rules = why.reason == denial_reason::invalid_token ||
+                              why.reason == denial_reason::wrong_credentials ||
+                              why.reason == denial_reason::forbidden;
+  if (!rests_on_rules || now >= outdated_until_.load())
+    return why;
+  return {denial_reason::rules_outdated, "This node has not caught up with the cluster's users and roles, so "
+                                         "it cannot confirm these credentials "
+                                         "or their rights; not executed. Try another node."};
+}
+
+bool access_control::record(const audit_entry& entry) {
+  if (entry.outcome == "unauthenticated" || entry.outcome == "wrong_credentials" ||
+      entry.outcome == "too_many_attempts")
+    ++authentication_failures_;
+  else if (entry.outcome == "forbidden")
+    ++permission_denials_;
+  return !setup_.audit || setup_.audit(entry);
+}
+
+void access_control::record_outcome(audit_entry entry, std::string_view outcome, std::string_view message) {
+  entry.outcome = outcome;
+  if (outcome == "forbidden")
+    entry.reason = display_text(errc::forbidden, message);
+  record(entry);
+}
+
+}  // namespace quorate

@@ -1,0 +1,141 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/ports/http/pages/actor_messages.hpp"
+
+#include "actors/limits.hpp"
+#include "runtime/encoding/utf8.hpp"
+#include "runtime/framework/effects/workflow_requests.hpp"
+#include "runtime/framework/host/actor_host.hpp"
+#include "runtime/framework/replicated/codec/json_codec.hpp"
+#include "runtime/framework/replicated/codec/struct_json.hpp"
+#include "runtime/framework/replicated/codec/type_shape.hpp"
+#include "runtime/ports/http/http_options.hpp"
+#include "runtime/ports/http/json_text.hpp"
+#include "runtime/ports/http/pages/json_body.hpp"
+#include "runtime/ports/http/pages/pages.hpp"
+
+namespace quorate::pages {
+
+namespace {
+
+/// Finds a message type by its full name, or by its name without the package if that is unique.
+const message_handler* find_message(const replicated_actor& actor, std::string_view name) {
+  if (const auto* exact = actor.find(name); exact != nullptr && !is_workflow_request(actor, *exact))
+    return exact;
+  const message_handler* found = nullptr;
+  for (const auto& handler : actor.handlers)
+    if (detail::names_type(name, handler.name) && !is_workflow_request(actor, handler)) {
+      if (found != nullptr)
+        return nullptr;
+      found = &handler;
+    }
+  return found;
+}
+
+std::string listed_messages(const replicated_actor& actor) {
+  std::vector<std::string> names;
+  for (const auto& handler : actor.handlers)
+    if (!is_workflow_request(actor, handler))
+      names.push_back(handler.name);
+  return quorate::listed(names);
+}
+
+std::variant<actor_request, http_answer>
+read_actor_request(const replicated_actor& actor, const message_handler& handler, std::string_view body) {
+  if (body.starts_with("\xEF\xBB\xBF"))
+    body.remove_prefix(3);
+  if (body.find_first_not_of(" \t\r\n") == std::string_view::npos)
+    body = "{}";
+  const auto document = parse_json_body(body);
+  if (document.is_discarded())
+    return body_error_answer(json_fault_of(body));
+  std::string message;
+  std::optional<std::string> key;
+  try {
+    message = handler.prototype != nullptr ? message_from_json(*handler.prototype, body)
+                                           : detail::struct_from_json(*handler.message_type, document);
+    key = handler.key_of ? handler.key_of(message) : std::nullopt;
+  } catch (const std::exception& e) {
+    return error_answer(http_error::wrong_field,
+                        "The body is not a valid " + handler.name + ": " + json_error_text(e.what()));
+  } catch (...) {
+    return error_answer(http_error::wrong_field,
+                        "The inspect function of " + handler.name + " refuses the body.");
+  }
+  if (key && key->size() > limits::actor_key_bytes_max)
+    return too_large_answer("key of the message", "actor_key_bytes_max", limits::actor_key_bytes_max);
+  auto request = make_actor_request({actor.name, handler.name, key, message}, handler.is_query);
+  if (request.key.size() + request.body.size() > limits::command_bytes_max)
+    return too_large_answer("encoded message", "command_bytes_max", limits::command_bytes_max);
+  return request;
+}
+
+}  // namespace
+
+std::string json_error_text(std::string_view error) {
+  auto text = printable(error).substr(0, json_error_bytes_max);
+  if (!text.ends_with('.'))
+    text += '.';
+  return text;
+}
+
+std::optional<http_answer> refusal_before_joining(const edge_backend& node) {
+  if (node.data != nullptr || !node.health)
+    return std::nullopt;
+  const auto health = node.health();
+  return health.ok ? std::nullopt : std::optional{error_answer(health.why, health.reason)};
+}
+
+bool is_workflow_request(const replicated_actor& actor, const message_handler& handler) {
+  return actor.workflow != nullptr && handler.name.starts_with(workflow_messages::prefix);
+}
+
+bool is_json_callable(const message_handler& handler) {
+  return (handler.prototype != nullptr || handler.message_type != nullptr) &&
+         (has_json_form(handler.response_name) || handler.response_type != nullptr);
+}
+
+void add_response_type(nlohmann::ordered_json& message, const message_handler& handler) {
+  if (has_json_form(handler.response_name) || handler.response_type == nullptr)
+    return;
+  // Only the names of requests are checked when the program starts.
+  if (auto name = detail::readable_type_name(*handler.response_type); encoding::is_well_formed_utf8(name))
+    message["response_type"] = std::move(name);
+}
+
+std::variant<const message_handler*, http_answer>
+find_json_message(const replicated_actor& actor, std::string_view kind, std::string_view message_name) {
+  const auto* handler = find_message(actor, message_name);
+  if (handler == nullptr)
+    return error_answer(http_error::not_found, "Unknown or ambiguous message " + in_quotes(message_name) +
+                                                   "; the " + std::string{kind} + " " +
+                                                   in_quotes(actor.name) +
+                                                   " handles: " + listed_messages(actor) + ".");
+  if (handler->is_internal)
+    return error_answer(http_error::invalid_command,
+                        "The message " + in_quotes(handler->name) +
+                            " is internal: only timers and other actors can send it.");
+  if (!is_json_callable(*handler))
+    return error_answer(http_error::invalid_command,
+                        "The message " + in_quotes(handler->name) +
+                            " or its response has no JSON form, so it can be sent only from C++. Give its "
+                            "type a default constructor and no const members.");
+  return handler;
+}
+
+std::optional<http_answer> read_json_message(const replicated_actor& actor, const message_handler& handler,
+                                             std::string_view body, own_request& call) {
+  auto read = read_actor_request(actor, handler, body);
+  if (auto* wrong = std::get_if<http_answer>(&read))
+    return std::move(*wrong);
+  auto& request = std::get<actor_request>(read);
+  call.request.key = std::move(request.key);
+  call.request.body = std::move(request.body);
+  call.calls_handler = true;
+  call.answer = [name = handler.response_name, type = handler.response_type](std::string_view response) {
+    auto json = response_to_json(name, response, type);
+    return json ? http_answer{.body = std::move(*json)} : unreadable_answer();
+  };
+  return std::nullopt;
+}
+
+}  // namespace quorate::pages

@@ -1,0 +1,256 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The routes under /workflows: inspecting and controlling runs.
+#include "actors/limits.hpp"
+#include "runtime/encoding/hex.hpp"
+#include "runtime/framework/effects/event_table.hpp"
+#include "runtime/framework/workflows/workflow_definition.hpp"
+#include "runtime/machines/actor_machine.hpp"
+#include "runtime/ports/http/http_options.hpp"
+#include "runtime/ports/http/json_text.hpp"
+#include "runtime/ports/http/pages/actor_messages.hpp"
+#include "runtime/ports/http/pages/kv_json.hpp"
+#include "runtime/ports/http/pages/pages.hpp"
+#include "runtime/ports/http/pages/run_json.hpp"
+#include "runtime/ports/http/pages/workflow_calls.hpp"
+#include "runtime/shards/shard_scope.hpp"
+
+#include <algorithm>
+#include <sstream>
+#include <utility>
+
+namespace quorate::pages {
+
+namespace {
+
+http_answer report_answer(void (*append)(std::string&, const workflow_wire::Report&), std::string_view body) {
+  workflow_wire::Report report;
+  if (!report.ParseFromArray(body.data(), static_cast<int>(body.size())))
+    return unreadable_answer();
+  if (!report.has_run())
+    return error_answer(http_error::not_found,
+                        "The key " + in_quotes(report.key()) + " has no run, or its retention has ended.");
+  http_answer response;
+  append(response.body, report);
+  return response;
+}
+
+/// Sends a request whose response is a Report to the run that the parameter "key" names.
+page_result request_report_of_run(const page_request& asked, const edge_backend& node,
+                                  const std::function<actor_request(std::string_view key)>& encode) {
+  if (auto refusal = refuse_workflow(asked.name, node))
+    return std::move(*refusal);
+  const auto* key = asked.query.find("key");
+  if (key == nullptr)
+    return bad_parameter(R"(The parameter "key" is required; it names the run.)");
+  if (key->size() > limits::actor_key_bytes_max)
+    return too_large_answer("key", "actor_key_bytes_max", limits::actor_key_bytes_max);
+  auto call = workflow_call(encode(*key), std::bind_front(report_answer, append_run));
+  if (call.request.kind == request_kind::read)
+    if (auto wrong = read_consistency(asked.query, call.request.kind))
+      return std::move(*wrong);
+  return call;
+}
+
+page_result request_report_of_run(const page_request& asked, const edge_backend& node,
+                                  std::string_view message, const google::protobuf::MessageLite& body) {
+  return request_report_of_run(
+      asked, node, [&](std::string_view key) { return workflow_request(asked.name, message, key, body); });
+}
+
+page_result control_run(const page_request& asked, const edge_backend& node, std::string_view message) {
+  workflow_wire::Control control;
+  auto resend = false;
+  if (const auto wrong = asked.query.read_flag("resend", resend))
+    return bad_parameter(*wrong);
+  control.set_resend(resend);
+  if (const auto* reason = asked.query.find("reason"))
+    control.set_reason(*reason);
+  if (control.reason().size() > limits::run_text_bytes_max)
+    return too_large_answer("reason", "run_text_bytes_max", limits::run_text_bytes_max);
+  return request_report_of_run(asked, node, message, control);
+}
+
+void append_reported_end(std::string& out, const workflow_wire::Report& report) {
+  workflow_wire::Ended ended;
+  ended.set_status(report.run().status());
+  ended.set_result(report.run().result());
+  ended.set_result_type(report.run().result_type());
+  ended.set_reason(report.run().reason());
+  append_run_end(out, ended);
+}
+
+bool is_run_unfinished(std::string_view body) {
+  workflow_wire::Report report;
+  return report.ParseFromArray(body.data(), static_cast<int>(body.size())) && report.has_run() &&
+         !has_ended(report.run());
+}
+
+bool begin_after_report(std::string_view body, stream_wish& stream) {
+  workflow_wire::Report report;
+  const auto is_valid = report.ParseFromArray(body.data(), static_cast<int>(body.size()));
+  stream.from = report.event_last() + 1;
+  return is_valid;
+}
+
+/// It need not detect erased events: the wait then times out, and the next request finds the result in the run.
+std::optional<http_answer> answer_if_run_ended(const feed_row& row, stream_wish& stream) {
+  return answer_to_run_event(row, stream, workflow_messages::ended, [](const std::string& body) {
+    workflow_wire::Ended ended;
+    if (!ended.ParseFromString(body))
+      return unreadable_answer();
+    http_answer response;
+    append_run_end(response.body, ended);
+    return response;
+  });
+}
+
+http_answer unfinished_run_answer(const stream_wish&) {
+  return {202, R"({"status":"pending","message":"The run has not ended yet; repeat the request."})"};
+}
+
+/// Limits the list to the keys with the prefix that the user may read. If there is none, the list asks for the whole
+/// prefix, which the node then refuses.
+void add_readable_ranges(workflow_wire::List& list, const page_request& asked, const edge_backend& node) {
+  const auto* prefix = asked.query.find("prefix");
+  const auto first = std::string{asked.name} + '/' + (prefix == nullptr ? "" : *prefix);
+  const auto end = end_of_prefix(first);
+  const auto add = [&, skipped = asked.name.size() + 1](const std::string& from, const std::string& to) {
+    auto& range = *list.add_ranges();
+    range.set_from(from.substr(skipped));
+    range.set_to(to.substr(skipped));  // "NAME0", which follows all keys, becomes empty
+  };
+  if (const auto rules = node.rules ? node.rules() : nullptr; rules && rules->judged())
+    for (const auto& granted : rules->readable_ranges(asked.who, actor_service, asked.keyspace)) {
+      const auto& from = std::max(granted.from, first);
+      const auto& to = granted.to.empty() ? end : std::min(granted.to, end);
+      if (from < to)
+        add(from, to);
+    }
+  if (list.ranges().empty())
+    add(first, end);
+}
+
+/// Reads the parameters of a list but "prefix". Returns what is wrong with them.
+std::optional<std::string> read_run_filter(const http_query& query, workflow_wire::List& list) {
+  std::uint64_t limit = 100;
+  std::uint64_t task_waited_ms = 0;
+  auto check = false;
+  for (const auto& wrong :
+       {query.read("limit", 1, limits::listed_runs_max, limit), query.read_flag("check", check),
+        query.read("task_waited_ms", 1, INT64_MAX, task_waited_ms)})
+    if (wrong)
+      return wrong;
+  list.set_limit(static_cast<std::uint32_t>(limit));
+  list.set_check(check);
+  list.set_task_waited_ms(task_waited_ms);
+  if (const auto* from = query.find("from")) {
+    const auto key = encoding::from_hex(*from);
+    if (!key)
+      return R"(The parameter "from" must be the field "next" of the previous page.)";
+    list.set_from(*key);
+  }
+  const auto* statuses = query.find("status");
+  std::istringstream names{statuses == nullptr ? "" : *statuses};
+  for (std::string name; std::getline(names >> std::ws, name, ',');) {
+    name.erase(name.find_last_not_of(' ') + 1);
+    const auto status = run_status_named(name);
+    if (!status)
+      return "Unknown status " + in_quotes(name) +
+             "; use running, stopped, completed, failed, cancelled or terminated.";
+    list.add_statuses(*status);
+  }
+  return std::nullopt;
+}
+
+http_answer run_page_answer(bool is_from_all_shards, std::uint32_t limit, std::string_view body) {
+  const auto pages = is_from_all_shards ? split_responses(body) : std::vector{body};
+  const auto listing = pages ? merge_listings(*pages, limit) : std::nullopt;
+  if (!listing)
+    return unreadable_answer();
+  std::string page = R"({"runs":[)";
+  for (const auto* separator = ""; const auto& report : listing->runs())
+    append_run(page += std::exchange(separator, ","), report);
+  page += R"(],"next":)";
+  return {.body =
+              page + (listing->has_next() ? '"' + encoding::to_hex(listing->next()) + '"' : "null") + '}'};
+}
+
+}  // namespace
+
+page_result get_workflows(const page_request&, const edge_backend& node) {
+  if (auto refusal = refusal_before_joining(node))
+    return std::move(*refusal);
+  auto list = nlohmann::ordered_json::array();
+  for (const auto& actor : hosted_actors(node)) {
+    if (!actor.workflow)
+      continue;
+    list.push_back({{"name", actor.name},
+                    {"version", actor.version},
+                    {"input", actor.workflow->input_type},
+                    {"signals", actor.workflow->signal_types},
+                    {"result", actor.workflow->result_type}});
+    if (!actor.workflow->response_types.empty())
+      list.back()["responses"] = actor.workflow->response_types;
+    if (actor.keyspace)
+      list.back()["keyspace"] = *actor.keyspace;
+  }
+  return http_answer{.body = nlohmann::ordered_json{{"workflows", std::move(list)}}.dump()};
+}
+
+page_result get_run(const page_request& asked, const edge_backend& node) {
+  workflow_wire::Show show;
+  show.set_with_steps(true);
+  auto with_details = false;
+  if (const auto wrong = asked.query.read_flag("details", with_details))
+    return bad_parameter(*wrong);
+  show.set_with_details(with_details);
+  return request_report_of_run(asked, node, workflow_messages::show, show);
+}
+
+page_result get_run_result(const page_request& asked, const edge_backend& node) {
+  auto result = request_report_of_run(asked, node, workflow_messages::show, workflow_wire::Show{});
+  if (auto* call = std::get_if<own_request>(&result)) {
+    call->answer = std::bind_front(report_answer, append_reported_end);
+    call->then = std::make_shared<stream_wait>(stream_wait{events_of_run(call->request.key),
+                                                           begin_after_report, answer_if_run_ended,
+                                                           unfinished_run_answer, is_run_unfinished, true});
+  }
+  return result;
+}
+
+page_result get_runs(const page_request& asked, const edge_backend& node) {
+  if (auto refusal = refuse_workflow(asked.name, node))
+    return std::move(*refusal);
+  workflow_wire::List list;
+  if (const auto wrong = read_run_filter(asked.query, list))
+    return bad_parameter(*wrong);
+  add_readable_ranges(list, asked, node);
+  const auto is_for_all_shards = !asked.keyspace.empty() && asked.query.find("shard") == nullptr;
+  auto call = workflow_call(workflow_request(asked.name, workflow_messages::list, {}, list),
+                            std::bind_front(run_page_answer, is_for_all_shards, list.limit()));
+  if (auto wrong = read_consistency(asked.query, call.request.kind))
+    return std::move(*wrong);
+  return call;
+}
+
+page_result post_run_cancel(const page_request& asked, const edge_backend& node) {
+  return control_run(asked, node, workflow_messages::cancel);
+}
+
+page_result post_run_retry(const page_request& asked, const edge_backend& node) {
+  return control_run(asked, node, workflow_messages::retry);
+}
+
+page_result post_run_terminate(const page_request& asked, const edge_backend& node) {
+  return control_run(asked, node, workflow_messages::terminate);
+}
+
+page_result post_run_erase(const page_request& asked, const edge_backend& node) {
+  auto result = request_report_of_run(asked, node, std::bind_front(erase_run_request, asked.name));
+  if (std::holds_alternative<own_request>(result))
+    if (auto refusal = refuse_below_level(node, run_control_level, "Erasing a run"))
+      return std::move(*refusal);
+  return result;
+}
+
+}  // namespace quorate::pages
