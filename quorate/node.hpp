@@ -23,7 +23,7 @@
 
 #include "quorate/cluster_access.hpp"
 #include "quorate/pool.hpp"
-#include "runtime/log/logging.hpp"
+#include "runtime/base/log/logging.hpp"
 #include "runtime/recovery/offline.hpp"
 #include "runtime/spec/cluster_spec.hpp"
 

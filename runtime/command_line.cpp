@@ -2,7 +2,7 @@
 #include "runtime/command_line.hpp"
 
 #include "actors/wording.hpp"
-#include "runtime/http_client/address.hpp"
+#include "runtime/base/http_client/address.hpp"
 #include "runtime/server/version_report.hpp"
 #include "runtime/spec/spec_check.hpp"
 

@@ -3,9 +3,9 @@
 #pragma once
 
 #include "actors/errors.hpp"
-#include "runtime/log/logging.hpp"
+#include "runtime/base/log/logging.hpp"
+#include "runtime/base/version/version.hpp"
 #include "runtime/spec/cluster_spec.hpp"
-#include "runtime/version/version.hpp"
 
 #include <span>
 #include <string>

@@ -2,9 +2,9 @@
 // node_runtime --check-config: what a start would say about a config file and its certificates.
 #pragma once
 
+#include "runtime/base/log/node_logger.hpp"
 #include "runtime/command_line.hpp"
 #include "runtime/etcd/node/etcd_check.hpp"
-#include "runtime/log/node_logger.hpp"
 #include "runtime/spec/cluster_spec.hpp"
 
 #include <variant>

@@ -4,12 +4,14 @@
 #include "actors/fatal_storage_error.hpp"
 #include "actors/protobuf_versions.hpp"
 #include "actors/wording.hpp"
+#include "runtime/base/log/last_line.hpp"
+#include "runtime/base/log/library_output.hpp"
+#include "runtime/base/log/node_logger.hpp"
+#include "runtime/base/supervision/self_restart.hpp"
+#include "runtime/base/supervision/supervisor.hpp"
 #include "runtime/config_check.hpp"
 #include "runtime/etcd/node/etcd_command.hpp"
 #include "runtime/etcd/node/etcd_module.hpp"
-#include "runtime/log/last_line.hpp"
-#include "runtime/log/library_output.hpp"
-#include "runtime/log/node_logger.hpp"
 #include "runtime/machines/actor_machine.hpp"
 #include "runtime/machines/plain_map.hpp"
 #include "runtime/ports/http/pages/pages.hpp"
@@ -21,8 +23,6 @@
 #include "runtime/setup/pools_of_spec.hpp"
 #include "runtime/storage/file_owner.hpp"
 #include "runtime/storage/job_thread.hpp"
-#include "runtime/supervision/self_restart.hpp"
-#include "runtime/supervision/supervisor.hpp"
 
 #include <sys/prctl.h>
 #include <unistd.h>

@@ -2,7 +2,7 @@
 #include "runtime/process_start.hpp"
 
 #include "actors/terminate_scope.hpp"
-#include "runtime/log/last_line.hpp"
+#include "runtime/base/log/last_line.hpp"
 
 #include <fcntl.h>
 #include <sys/stat.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Linked only into instrumented programs. A node that stops too slowly ends with _exit, which writes no profile, so
-// this wraps quorate::end_after of runtime/log/last_line.hpp and extends its deadline.
+// this wraps quorate::end_after of runtime/base/log/last_line.hpp and extends its deadline.
 
 // The symbol is weak, because a project may also have programs without a node.
 [[gnu::weak]] void real_end_after(unsigned seconds, const char* line, int exit_code) noexcept

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/backup/backup_reader.hpp"
 
+#include "runtime/base/files/sha256.hpp"
 #include "runtime/encoding/hex.hpp"
-#include "runtime/files/sha256.hpp"
 
 namespace quorate::backups {
 

@@ -3,8 +3,8 @@
 
 #include "actors/ensure.hpp"
 #include "runtime/backup/digests.hpp"
+#include "runtime/base/files/sha256.hpp"
 #include "runtime/encoding/hex.hpp"
-#include "runtime/files/sha256.hpp"
 
 #include <ctime>
 

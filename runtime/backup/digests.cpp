@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/backup/digests.hpp"
 
+#include "runtime/base/files/sha256.hpp"
 #include "runtime/encoding/base64.hpp"
 #include "runtime/encoding/hex.hpp"
-#include "runtime/files/sha256.hpp"
 
 #include <openssl/err.h>
 #include <openssl/evp.h>

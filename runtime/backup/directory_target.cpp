@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/backup/directory_target.hpp"
 
-#include "runtime/files/atomic_file.hpp"
+#include "runtime/base/files/atomic_file.hpp"
 
 #include <sys/stat.h>
 #include <unistd.h>

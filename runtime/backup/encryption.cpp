@@ -3,8 +3,8 @@
 
 #include "actors/bytes.hpp"
 #include "runtime/backup/digests.hpp"
+#include "runtime/base/http_client/settings.hpp"
 #include "runtime/encoding/hex.hpp"
-#include "runtime/http_client/settings.hpp"
 
 #include <openssl/evp.h>
 

@@ -4,7 +4,7 @@
 
 #include "runtime/backup/s3_credentials.hpp"
 #include "runtime/backup/target.hpp"
-#include "runtime/http_client/connection.hpp"
+#include "runtime/base/http_client/connection.hpp"
 
 #include <mutex>
 

@@ -2,7 +2,7 @@
 // What the responses of S3 and of its token service have in common.
 #pragma once
 
-#include "runtime/http_client/connection.hpp"
+#include "runtime/base/http_client/connection.hpp"
 
 #include <boost/property_tree/ptree_fwd.hpp>
 

@@ -2,8 +2,8 @@
 // Where a bucket is and how to sign for it, from a URL and the AWS CLI's variables.
 #pragma once
 
-#include "runtime/http_client/address.hpp"
-#include "runtime/http_client/client_tls.hpp"
+#include "runtime/base/http_client/address.hpp"
+#include "runtime/base/http_client/client_tls.hpp"
 
 #include <map>
 #include <optional>

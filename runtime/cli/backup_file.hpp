@@ -2,8 +2,8 @@
 // The destination of a backup.
 #pragma once
 
+#include "runtime/base/files/atomic_file.hpp"
 #include "runtime/cli/descriptors.hpp"
-#include "runtime/files/atomic_file.hpp"
 
 #include <optional>
 

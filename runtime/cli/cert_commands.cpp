@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The subcommands for certificates. They work offline.
+#include "runtime/base/tls/certificates.hpp"
 #include "runtime/cli/certificate_expiry.hpp"
 #include "runtime/cli/certificate_upkeep.hpp"
 #include "runtime/cli/certified.hpp"
 #include "runtime/cli/command.hpp"
 #include "runtime/cli/output.hpp"
 #include "runtime/cli/verbs.hpp"
-#include "runtime/tls/certificates.hpp"
 
 #include <nlohmann/json.hpp>
 

@@ -4,7 +4,7 @@
 #include "actors/node_name.hpp"
 #include "actors/user_name.hpp"
 #include "actors/wording.hpp"
-#include "runtime/sockets/ip_address.hpp"
+#include "runtime/base/sockets/ip_address.hpp"
 
 #include <set>
 #include <sstream>

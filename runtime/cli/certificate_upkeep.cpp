@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/cli/certificate_upkeep.hpp"
 
+#include "runtime/base/files/atomic_file.hpp"
+#include "runtime/base/tls/certificates.hpp"
+#include "runtime/base/tls/name_encoding.hpp"
 #include "runtime/cli/certificate_expiry.hpp"
 #include "runtime/cli/certificate_names.hpp"
 #include "runtime/cli/descriptors.hpp"
@@ -8,9 +11,6 @@
 #include "runtime/cli/output.hpp"
 #include "runtime/cli/scratch_directory.hpp"
 #include "runtime/cli/verbs.hpp"
-#include "runtime/files/atomic_file.hpp"
-#include "runtime/tls/certificates.hpp"
-#include "runtime/tls/name_encoding.hpp"
 
 #include <nlohmann/json.hpp>
 

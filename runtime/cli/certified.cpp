@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/cli/certified.hpp"
 
+#include "runtime/base/tls/certificates.hpp"
+#include "runtime/base/tls/name_encoding.hpp"
 #include "runtime/cli/asking.hpp"
 #include "runtime/cli/certificate_names.hpp"
-#include "runtime/tls/certificates.hpp"
-#include "runtime/tls/name_encoding.hpp"
 
 #include <algorithm>
 #include <filesystem>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/cli/cluster_survey.hpp"
 
+#include "runtime/base/sockets/ip_address.hpp"
 #include "runtime/cli/command.hpp"
-#include "runtime/sockets/ip_address.hpp"
 
 #include <thread>
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/cli/dev_cluster.hpp"
 
+#include "runtime/base/sockets/ip_address.hpp"
 #include "runtime/cli/certified.hpp"
-#include "runtime/sockets/ip_address.hpp"
 
 #include <nlohmann/json.hpp>
 

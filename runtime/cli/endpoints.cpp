@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/cli/endpoints.hpp"
 
+#include "runtime/base/http_client/built_in_endpoints.hpp"
 #include "runtime/encoding/hex.hpp"
-#include "runtime/http_client/built_in_endpoints.hpp"
 
 #include <nlohmann/json.hpp>
 

@@ -2,7 +2,7 @@
 // Requests to a cluster over HTTP, from one thread.
 #pragma once
 
-#include "runtime/http_client/connection.hpp"
+#include "runtime/base/http_client/connection.hpp"
 
 #include <chrono>
 #include <functional>

@@ -2,8 +2,8 @@
 // Reads an etcd through its JSON gateway.
 #pragma once
 
+#include "runtime/base/http_client/connection.hpp"
 #include "runtime/cli/import_window.hpp"
-#include "runtime/http_client/connection.hpp"
 #include "runtime/machines/kv/kv.pb.h"
 
 #include <nlohmann/json_fwd.hpp>

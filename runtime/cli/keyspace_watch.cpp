@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/cli/keyspace_watch.hpp"
 
+#include "runtime/base/files/atomic_file.hpp"
 #include "runtime/cli/descriptors.hpp"
 #include "runtime/cli/output.hpp"
 #include "runtime/cli/server_events.hpp"
-#include "runtime/files/atomic_file.hpp"
 #include "runtime/shards/keyspace_cursor.hpp"
 
 #include <nlohmann/json.hpp>

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/cli/verbs.hpp"
 
+#include "runtime/base/version/version.hpp"
 #include "runtime/cli/command_parser.hpp"
 #include "runtime/cli/output.hpp"
-#include "runtime/version/version.hpp"
 
 #include <nlohmann/json.hpp>
 

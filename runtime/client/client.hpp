@@ -3,10 +3,10 @@
 #pragma once
 
 #include "actors/service.hpp"
+#include "runtime/base/http_client/settings.hpp"
+#include "runtime/base/tls/tls_context.hpp"
 #include "runtime/client/client_core.hpp"
-#include "runtime/http_client/settings.hpp"
 #include "runtime/messages/feed_messages.hpp"
-#include "runtime/tls/tls_context.hpp"
 
 #include <functional>
 #include <memory>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Turns connection settings into the peer addresses and TLS files of a client.
+#include "runtime/base/http_client/built_in_endpoints.hpp"
+#include "runtime/base/http_client/connection.hpp"
 #include "runtime/client/client.hpp"
-#include "runtime/http_client/built_in_endpoints.hpp"
-#include "runtime/http_client/connection.hpp"
 
 #include <nlohmann/json.hpp>
 

@@ -2,9 +2,9 @@
 #include "runtime/client/network_session.hpp"
 
 #include "actors/ensure.hpp"
+#include "runtime/base/sockets/ip_address.hpp"
 #include "runtime/client/callback_thread.hpp"
 #include "runtime/messages/shell/register_messages.hpp"
-#include "runtime/sockets/ip_address.hpp"
 #include "runtime/transport/dial.hpp"
 #include "runtime/transport/logger_release.hpp"
 #include "runtime/transport/transport.hpp"

@@ -30,7 +30,7 @@ inline constexpr std::string_view base64_digits =
 }
 
 /// Returns nothing if `text` has a wrong length, misplaced padding or any other character, including white space.
-/// Not constant-time: secrets are decoded in runtime/secrets.
+/// Not constant-time: secrets are decoded in runtime/base/secrets.
 [[nodiscard]] inline std::optional<std::string> from_base64(std::string_view text) {
   // A digit's value plus one; zero marks the other characters.
   static constexpr auto values = [] {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/migration/migrate.hpp"
 
-#include "runtime/log/logging.hpp"
+#include "runtime/base/log/logging.hpp"
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/members/founding.hpp"
 #include "runtime/migration/format1_journal.hpp"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/observe/span_export.hpp"
 
-#include "runtime/http_client/connection.hpp"
+#include "runtime/base/http_client/connection.hpp"
 
 #include <algorithm>
 #include <atomic>

@@ -2,8 +2,8 @@
 // Sends spans to a collector.
 #pragma once
 
+#include "runtime/base/sockets/collector_place.hpp"
 #include "runtime/observe/spans.hpp"
-#include "runtime/sockets/collector_place.hpp"
 
 #include <cstdint>
 #include <functional>

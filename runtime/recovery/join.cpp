@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/recovery/join.hpp"
 
+#include "runtime/base/sockets/ip_address.hpp"
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/recovery/join_access.hpp"
 #include "runtime/recovery/node_start.hpp"
-#include "runtime/sockets/ip_address.hpp"
 
 #include <sstream>
 

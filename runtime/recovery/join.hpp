@@ -2,11 +2,11 @@
 // Both sides of a join: the new node's start, and the member's reply.
 #pragma once
 
+#include "runtime/base/sockets/listening_socket.hpp"
+#include "runtime/base/tls/tls_context.hpp"
 #include "runtime/observe/cluster_page.hpp"
 #include "runtime/recovery/joining.hpp"
 #include "runtime/recovery/node_storage.hpp"
-#include "runtime/sockets/listening_socket.hpp"
-#include "runtime/tls/tls_context.hpp"
 
 namespace quorate {
 

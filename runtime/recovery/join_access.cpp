@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/recovery/join_access.hpp"
 
-#include "runtime/http_client/settings.hpp"
-#include "runtime/sockets/ip_address.hpp"
+#include "runtime/base/http_client/settings.hpp"
+#include "runtime/base/sockets/ip_address.hpp"
 #include "runtime/transport/join_exchange.hpp"
 
 #include <nlohmann/json.hpp>

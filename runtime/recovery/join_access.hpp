@@ -3,7 +3,7 @@
 #pragma once
 
 #include "actors/messages.pb.h"
-#include "runtime/http_client/connection.hpp"
+#include "runtime/base/http_client/connection.hpp"
 #include "runtime/spec/cluster_spec.hpp"
 
 #include <mutex>

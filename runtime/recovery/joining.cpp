@@ -2,14 +2,14 @@
 #include "runtime/recovery/joining.hpp"
 
 #include "actors/wording.hpp"
+#include "runtime/base/http_client/built_in_endpoints.hpp"
+#include "runtime/base/http_client/connection.hpp"
+#include "runtime/base/sockets/ip_address.hpp"
 #include "runtime/encoding/hex.hpp"
-#include "runtime/http_client/built_in_endpoints.hpp"
-#include "runtime/http_client/connection.hpp"
 #include "runtime/observe/hexadecimal.hpp"
 #include "runtime/recovery/join_access.hpp"
 #include "runtime/recovery/peer_survey.hpp"
 #include "runtime/replica/forced_start.hpp"
-#include "runtime/sockets/ip_address.hpp"
 
 #include <nlohmann/json.hpp>
 

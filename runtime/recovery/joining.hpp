@@ -5,7 +5,7 @@
 #include "actors/errors.hpp"
 #include "actors/messages.pb.h"
 #include "actors/origin.hpp"
-#include "runtime/sockets/byte_stream.hpp"
+#include "runtime/base/sockets/byte_stream.hpp"
 
 #include <functional>
 #include <optional>

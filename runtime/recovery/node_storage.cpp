@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/recovery/node_storage.hpp"
 
-#include "runtime/files/process_limits.hpp"
+#include "runtime/base/files/process_limits.hpp"
 #include "runtime/members/founding.hpp"
 #include "runtime/recovery/disk_shard_stores.hpp"
 #include "runtime/recovery/state_check.hpp"

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "actors/messages.pb.h"
-#include "runtime/log/node_logger.hpp"
+#include "runtime/base/log/node_logger.hpp"
 #include "runtime/spec/cluster_spec.hpp"
 #include "runtime/storage/data_directory.hpp"
 #include "runtime/storage/rocks_store.hpp"

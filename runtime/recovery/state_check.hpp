@@ -3,7 +3,7 @@
 #pragma once
 
 #include "actors/journal.hpp"
-#include "runtime/log/node_logger.hpp"
+#include "runtime/base/log/node_logger.hpp"
 #include "runtime/replica/state_restore.hpp"
 #include "runtime/storage/damaged_files.hpp"
 #include "runtime/storage/rocks_store.hpp"

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/server/address_checks.hpp"
 
-#include "runtime/sockets/ip_address.hpp"
-#include "runtime/sockets/name_lookup.hpp"
+#include "runtime/base/sockets/ip_address.hpp"
+#include "runtime/base/sockets/name_lookup.hpp"
 
 #include <set>
 

@@ -2,9 +2,9 @@
 // Checks at startup that peers and clients can use a node's addresses.
 #pragma once
 
-#include "runtime/log/node_logger.hpp"
+#include "runtime/base/log/node_logger.hpp"
+#include "runtime/base/tls/tls_context.hpp"
 #include "runtime/spec/cluster_spec.hpp"
-#include "runtime/tls/tls_context.hpp"
 
 namespace quorate {
 

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "actors/messages.pb.h"
-#include "runtime/log/node_logger.hpp"
+#include "runtime/base/log/node_logger.hpp"
 #include "runtime/members/peer_clocks.hpp"
 
 #include <atomic>

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/server/handler_reports.hpp"
 
+#include "runtime/base/log/node_logger.hpp"
 #include "runtime/framework/host/actor_meter.hpp"
 #include "runtime/framework/replicated/trace_link.hpp"
-#include "runtime/log/node_logger.hpp"
 #include "runtime/machines/actor_machine.hpp"
 #include "runtime/observe/request_tracer.hpp"
 #include "runtime/transport/accounts.hpp"

@@ -3,9 +3,9 @@
 
 #include "actors/ensure.hpp"
 #include "runtime/access/restricted_mode.hpp"
+#include "runtime/base/sockets/ip_address.hpp"
 #include "runtime/ports/auth/access_control.hpp"
 #include "runtime/ports/http/pages/pages.hpp"
-#include "runtime/sockets/ip_address.hpp"
 
 #include <algorithm>
 

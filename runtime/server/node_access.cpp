@@ -2,10 +2,10 @@
 #include "runtime/server/node_access.hpp"
 
 #include "actors/admission_hooks.hpp"
+#include "runtime/base/sockets/refusals.hpp"
 #include "runtime/observe/console_feed.hpp"
 #include "runtime/replica/command_runner.hpp"
 #include "runtime/server/request_needs.hpp"
-#include "runtime/sockets/refusals.hpp"
 
 #include <algorithm>
 

@@ -3,13 +3,13 @@
 #pragma once
 
 #include "actors/state_machine.hpp"
+#include "runtime/base/tls/tls_context.hpp"
 #include "runtime/observe/audit_log.hpp"
 #include "runtime/observe/console_board.hpp"
 #include "runtime/observe/rules_board.hpp"
 #include "runtime/ports/auth/access_control.hpp"
 #include "runtime/recovery/node_storage.hpp"
 #include "runtime/shards/shard_view.hpp"
-#include "runtime/tls/tls_context.hpp"
 
 namespace quorate {
 

@@ -2,13 +2,13 @@
 // The first half of a node's start: everything before its threads and roles run.
 #pragma once
 
+#include "runtime/base/sockets/listening_socket.hpp"
+#include "runtime/base/tls/tls_context.hpp"
 #include "runtime/recovery/joining.hpp"
 #include "runtime/recovery/node_start.hpp"
 #include "runtime/recovery/node_storage.hpp"
 #include "runtime/server/file_budget.hpp"
 #include "runtime/server/running_node.hpp"
-#include "runtime/sockets/listening_socket.hpp"
-#include "runtime/tls/tls_context.hpp"
 
 namespace quorate {
 

@@ -3,6 +3,7 @@
 
 #include "actors/hash.hpp"
 #include "actors/members.hpp"
+#include "runtime/base/version/version.hpp"
 #include "runtime/machines/actor_machine.hpp"
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/messages/handler_lines.hpp"
@@ -16,7 +17,6 @@
 #include "runtime/server/history_status.hpp"
 #include "runtime/server/peer_addresses.hpp"
 #include "runtime/state/machine_view.hpp"
-#include "runtime/version/version.hpp"
 
 #include <algorithm>
 #include <array>

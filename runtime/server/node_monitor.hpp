@@ -2,6 +2,7 @@
 // Collects the figures of a node's parts for its status endpoints, metrics and console.
 #pragma once
 
+#include "runtime/base/tls/tls_watch.hpp"
 #include "runtime/node/shell/node_host.hpp"
 #include "runtime/observe/audit_log.hpp"
 #include "runtime/observe/cluster_page.hpp"
@@ -18,7 +19,6 @@
 #include "runtime/server/handler_reports.hpp"
 #include "runtime/server/timed_reader.hpp"
 #include "runtime/storage/disk_watch.hpp"
-#include "runtime/tls/tls_watch.hpp"
 #include "runtime/transport/transport.hpp"
 
 #include <atomic>

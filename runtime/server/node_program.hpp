@@ -2,7 +2,7 @@
 // Identifies a node's program, and maps the file that notes its calls of user code.
 #pragma once
 
-#include "runtime/log/node_logger.hpp"
+#include "runtime/base/log/node_logger.hpp"
 #include "runtime/node/node_setup.hpp"
 #include "runtime/spec/cluster_spec.hpp"
 

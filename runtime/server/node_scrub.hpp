@@ -2,7 +2,7 @@
 // Runs the scrub of a node's journal.
 #pragma once
 
-#include "runtime/log/node_logger.hpp"
+#include "runtime/base/log/node_logger.hpp"
 #include "runtime/observe/damage_board.hpp"
 #include "runtime/storage/job_thread.hpp"
 #include "runtime/storage/journal_scrub.hpp"

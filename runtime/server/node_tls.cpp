@@ -2,7 +2,7 @@
 #include "runtime/server/node_tls.hpp"
 
 #include "actors/access.hpp"
-#include "runtime/tls/name_encoding.hpp"
+#include "runtime/base/tls/name_encoding.hpp"
 
 #include <unistd.h>
 

@@ -2,9 +2,9 @@
 #include "runtime/server/peer_addresses.hpp"
 
 #include "actors/limits.hpp"
+#include "runtime/base/sockets/ip_address.hpp"
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/members/listings.hpp"
-#include "runtime/sockets/ip_address.hpp"
 
 #include <algorithm>
 #include <map>

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/server/running_node.hpp"
 
-#include "runtime/files/process_limits.hpp"
+#include "runtime/base/files/process_limits.hpp"
+#include "runtime/base/sockets/ip_address.hpp"
 #include "runtime/framework/pools/instances/pool_host.hpp"
 #include "runtime/machines/machines.hpp"
 #include "runtime/messages/shell/register_messages.hpp"
@@ -35,7 +36,6 @@
 #include "runtime/server/stopped_groups.hpp"
 #include "runtime/setup/node_of_spec.hpp"
 #include "runtime/setup/pools_of_spec.hpp"
-#include "runtime/sockets/ip_address.hpp"
 #include "runtime/transport/logger_release.hpp"
 
 #include <caf/actor_system.hpp>

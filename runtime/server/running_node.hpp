@@ -3,7 +3,7 @@
 #pragma once
 
 #include "actors/state_machine.hpp"
-#include "runtime/log/node_logger.hpp"
+#include "runtime/base/log/node_logger.hpp"
 #include "runtime/ports/gateway/admin_backend.hpp"
 #include "runtime/ports/gateway/data_backend.hpp"
 #include "runtime/ports/gateway/reply_router.hpp"

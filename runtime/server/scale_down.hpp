@@ -2,7 +2,7 @@
 // Removes the nodes that a lower count in the config files has made surplus.
 #pragma once
 
-#include "runtime/log/node_logger.hpp"
+#include "runtime/base/log/node_logger.hpp"
 #include "runtime/node/shell/node_host.hpp"
 #include "runtime/ports/gateway/admin_backend.hpp"
 #include "runtime/recovery/history_watch.hpp"

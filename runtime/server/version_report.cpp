@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/server/version_report.hpp"
 
+#include "runtime/base/version/version.hpp"
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/storage/data_directory.hpp"
 #include "runtime/transport/messages.hpp"
-#include "runtime/version/version.hpp"
 
 namespace quorate {
 

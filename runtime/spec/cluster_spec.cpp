@@ -2,7 +2,7 @@
 #include "runtime/spec/cluster_spec.hpp"
 
 #include "actors/limits.hpp"
-#include "runtime/sockets/ip_address.hpp"
+#include "runtime/base/sockets/ip_address.hpp"
 #include "runtime/spec/spec_reader.hpp"
 #include "runtime/spec/spec_scan.hpp"
 #include "runtime/spec/spec_spelling.hpp"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/spec/spec_check.hpp"
 
-#include "runtime/sockets/ip_address.hpp"
+#include "runtime/base/sockets/ip_address.hpp"
 #include "runtime/spec/spec_reader.hpp"
 
 #include <algorithm>

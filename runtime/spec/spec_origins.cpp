@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Reads the origins of the web pages that may call the HTTP API.
 #include "actors/wording.hpp"
+#include "runtime/base/sockets/ip_address.hpp"
 #include "runtime/encoding/number.hpp"
-#include "runtime/sockets/ip_address.hpp"
 #include "runtime/spec/spec_reader.hpp"
 
 #include <algorithm>

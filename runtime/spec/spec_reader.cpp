@@ -5,10 +5,10 @@
 #include "actors/node_name.hpp"
 #include "actors/spelling.hpp"
 #include "actors/wording.hpp"
+#include "runtime/base/sockets/collector_place.hpp"
+#include "runtime/base/sockets/host_port.hpp"
+#include "runtime/base/sockets/ip_address.hpp"
 #include "runtime/encoding/number.hpp"
-#include "runtime/sockets/collector_place.hpp"
-#include "runtime/sockets/host_port.hpp"
-#include "runtime/sockets/ip_address.hpp"
 #include "runtime/spec/spec_keys.hpp"
 
 #include <algorithm>

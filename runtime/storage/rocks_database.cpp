@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/storage/rocks_database.hpp"
 
-#include "runtime/files/process_limits.hpp"
+#include "runtime/base/files/process_limits.hpp"
 #include "runtime/storage/checked_iterator.hpp"
 #include "runtime/storage/rocks_environment.hpp"
 #include "runtime/storage/rocks_log.hpp"

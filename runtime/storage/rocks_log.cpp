@@ -2,7 +2,7 @@
 #include "runtime/storage/rocks_log.hpp"
 
 #include "actors/outbox.hpp"
-#include "runtime/log/logging.hpp"
+#include "runtime/base/log/logging.hpp"
 
 #include <array>
 #include <cstdio>

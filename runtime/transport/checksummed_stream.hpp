@@ -2,7 +2,7 @@
 // Protects a plain connection on the peer port with CRC-32C.
 #pragma once
 
-#include "runtime/sockets/byte_stream.hpp"
+#include "runtime/base/sockets/byte_stream.hpp"
 
 #include <cstdint>
 #include <string>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/transport/dial.hpp"
 
-#include "runtime/sockets/ip_address.hpp"
+#include "runtime/base/sockets/ip_address.hpp"
 #include "runtime/transport/connect.hpp"
 #include "runtime/transport/messages.hpp"
 

@@ -2,7 +2,7 @@
 #include "runtime/transport/guard.hpp"
 
 #include "actors/access.hpp"
-#include "runtime/sockets/ip_address.hpp"
+#include "runtime/base/sockets/ip_address.hpp"
 #include "runtime/transport/event_loop.hpp"
 #include "runtime/transport/scribe.hpp"
 

@@ -4,8 +4,8 @@
 
 #include "actors/errors.hpp"
 #include "actors/outbox.hpp"
-#include "runtime/sockets/byte_stream.hpp"
-#include "runtime/sockets/refusals.hpp"
+#include "runtime/base/sockets/byte_stream.hpp"
+#include "runtime/base/sockets/refusals.hpp"
 #include "runtime/transport/accounts.hpp"
 #include "runtime/transport/join_exchange.hpp"
 #include "runtime/transport/receive_budget.hpp"

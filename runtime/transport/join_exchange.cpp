@@ -2,7 +2,7 @@
 #include "runtime/transport/join_exchange.hpp"
 
 #include "actors/crc32c.hpp"
-#include "runtime/sockets/ip_address.hpp"
+#include "runtime/base/sockets/ip_address.hpp"
 #include "runtime/transport/checksummed_stream.hpp"
 #include "runtime/transport/connect.hpp"
 #include "runtime/transport/frame.hpp"

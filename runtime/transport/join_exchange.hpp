@@ -3,7 +3,7 @@
 #pragma once
 
 #include "actors/errors.hpp"
-#include "runtime/sockets/byte_stream.hpp"
+#include "runtime/base/sockets/byte_stream.hpp"
 
 #include <chrono>
 #include <optional>

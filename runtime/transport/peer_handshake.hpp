@@ -3,7 +3,7 @@
 #pragma once
 
 #include "actors/shell/vital_parts.hpp"
-#include "runtime/sockets/listening_socket.hpp"
+#include "runtime/base/sockets/listening_socket.hpp"
 #include "runtime/transport/dial_schedule.hpp"
 #include "runtime/transport/guard.hpp"
 #include "runtime/transport/messages.hpp"

@@ -2,7 +2,7 @@
 #include "runtime/transport/scribe.hpp"
 
 #include "actors/bytes.hpp"
-#include "runtime/sockets/read_ahead.hpp"
+#include "runtime/base/sockets/read_ahead.hpp"
 #include "runtime/transport/checksummed_stream.hpp"
 #include "runtime/transport/wire_type_ids.hpp"
 

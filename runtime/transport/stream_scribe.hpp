@@ -2,7 +2,7 @@
 // CAF's half of a connection over a byte stream.
 #pragma once
 
-#include "runtime/sockets/byte_stream.hpp"
+#include "runtime/base/sockets/byte_stream.hpp"
 
 #include <caf/io/network/default_multiplexer.hpp>
 #include <caf/io/network/rw_state.hpp>

@@ -2,7 +2,7 @@
 #include "actors/outbox.hpp"
 #include "quorate/node.hpp"
 #include "quorate/remote_cluster.hpp"
-#include "runtime/tls/certificates.hpp"
+#include "runtime/base/tls/certificates.hpp"
 #include "tests/api/effects_bank.hpp"
 #include "tests/api/journal.hpp"
 #include "tests/built_files.hpp"

@@ -2,8 +2,8 @@
 // Whatever says who somebody is, or what he may do.
 #include "actors/memory/memory_store.hpp"
 #include "runtime/access/rules.hpp"
+#include "runtime/base/tls/tls_material.hpp"
 #include "runtime/ports/http/http_access.hpp"
-#include "runtime/tls/tls_material.hpp"
 #include "tests/fuzz/target.hpp"
 
 #include <openssl/x509.h>

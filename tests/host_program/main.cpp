@@ -4,7 +4,7 @@
 #include "quorate/node.hpp"
 #include "quorate/process.hpp"
 #include "quorate/remote_cluster.hpp"
-#include "runtime/tls/certificates.hpp"
+#include "runtime/base/tls/certificates.hpp"
 #include "tests/host_program/counter.hpp"
 
 #include <caf/actor_system_config.hpp>

@@ -3,7 +3,7 @@
 // says once what it refuses.
 
 #include "actors/sanitized.hpp"
-#include "runtime/tls/tls_context.hpp"
+#include "runtime/base/tls/tls_context.hpp"
 #include "tests/built_files.hpp"
 #include "tests/harness/process/certificates.hpp"
 #include "tests/harness/process/healing.hpp"

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Real nodes that speak TLS to one another and to clients, and know who may do what.
 #include "actors/sanitized.hpp"
+#include "runtime/base/tls/certificates.hpp"
 #include "runtime/client/kv.hpp"
-#include "runtime/tls/certificates.hpp"
 #include "tests/built_files.hpp"
 #include "tests/harness/process/certificates.hpp"
 #include "tests/harness/process/plain_socket.hpp"

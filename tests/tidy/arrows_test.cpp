@@ -108,8 +108,8 @@ TEST_CASE("an include of a test or a sample, and a folder without a line, are fo
   CHECK(faults_of_arrows(table, {"runtime/new/x.cpp", ""}) ==
         strings{"runtime/new/x.cpp: its folder has no line in cmake/arrows"});
   CHECK(faults_of_arrows(table, {"runtime/x.cpp", "#include \"runtime/new/y.hpp\"\n"}).size() == 1);
-  CHECK(faults_of_arrows(table, {"runtime/x.cpp", "#include \"runtime/log/y.hpp\"\n"}) ==
-        strings{"runtime/x.cpp:1: runtime must not include runtime/log"});
+  CHECK(faults_of_arrows(table, {"runtime/x.cpp", "#include \"runtime/base/log/y.hpp\"\n"}) ==
+        strings{"runtime/x.cpp:1: runtime must not include runtime/base/log"});
   CHECK(
       faults_of_arrows(table, {"runtime/x.cpp", "#include <vector>\n#include \"actors/ids.hpp\"\n"}).empty());
 }

@@ -57,7 +57,10 @@ std::string fault_of_include(const std::string& path, const std::string& target,
 std::string empty_word_of(const std::string& path) {
   // Whole words only: "simple" and "database" are fine.
   static const std::regex word{"base64|[A-Za-z]+"};
-  for (auto it = std::sregex_iterator(path.begin(), path.end(), word); it != std::sregex_iterator(); ++it) {
+  // This folder is named after its layer in cmake/arrows.
+  constexpr std::string_view base_layer = "runtime/base/";
+  const auto name = path.starts_with(base_layer) ? path.substr(base_layer.size()) : path;
+  for (auto it = std::sregex_iterator(name.begin(), name.end(), word); it != std::sregex_iterator(); ++it) {
     auto found = it->str();
     std::transform(found.begin(), found.end(), found.begin(),
                    [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
@@ -176,9 +179,9 @@ TEST_CASE("quorum arithmetic outside the quorum is found") {
 }
 
 TEST_CASE("a file name that says nothing is found") {
-  for (const auto* path :
-       {"actors/manager.hpp", "runtime/node_manager.cpp", "sync/helpers.hpp", "runtime/util/text.cpp",
-        "protocols/raft_impl.cpp", "actors/base.hpp", "tests/harness/common.hpp", "actors/common.proto"}) {
+  for (const auto* path : {"actors/manager.hpp", "runtime/node_manager.cpp", "sync/helpers.hpp",
+                           "runtime/util/text.cpp", "protocols/raft_impl.cpp", "actors/base.hpp",
+                           "tests/harness/common.hpp", "actors/common.proto", "runtime/base/log/base.hpp"}) {
     CAPTURE(path);
     CHECK(faults_of({path, ""}).size() == 1);
   }

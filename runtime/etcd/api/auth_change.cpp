@@ -2,8 +2,8 @@
 #include "runtime/etcd/api/auth_change.hpp"
 
 #include "runtime/access/roles.hpp"
+#include "runtime/base/secrets/bcrypt.hpp"
 #include "runtime/etcd/api/auth_grants.hpp"
-#include "runtime/secrets/bcrypt.hpp"
 
 #include <iomanip>
 #include <sstream>

@@ -2,9 +2,9 @@
 // Admits, checks and submits the changes of etcd's Auth service.
 #pragma once
 
+#include "runtime/base/secrets/passwords.hpp"
 #include "runtime/etcd/api/services.hpp"
 #include "runtime/ports/auth/access_requests.hpp"
-#include "runtime/secrets/passwords.hpp"
 
 #include <functional>
 #include <initializer_list>

@@ -2,13 +2,13 @@
 // etcd's Auth service, on the users and roles that all ports share. etcd's role "root" is the role "admin".
 #include "runtime/access/etcd_roles.hpp"
 #include "runtime/access/roles.hpp"
+#include "runtime/base/secrets/passwords.hpp"
 #include "runtime/etcd/api/auth_change.hpp"
 #include "runtime/etcd/api/auth_grants.hpp"
 #include "runtime/etcd/api/etcd.pb.h"
 #include "runtime/etcd/api/services.hpp"
 #include "runtime/etcd/api/wire.hpp"
 #include "runtime/ports/auth/access_requests.hpp"
-#include "runtime/secrets/passwords.hpp"
 
 #include <google/protobuf/unknown_field_set.h>
 

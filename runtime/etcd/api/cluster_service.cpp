@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // etcd's Cluster service, and MoveLeader. See runtime/members/listings.hpp for the member IDs.
+#include "runtime/base/sockets/service_url.hpp"
 #include "runtime/etcd/api/etcd.pb.h"
 #include "runtime/etcd/api/members_view.hpp"
 #include "runtime/etcd/api/services.hpp"
-#include "runtime/sockets/service_url.hpp"
 
 #include <algorithm>
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Maintenance.Snapshot: sends a backup in the form that etcd's clients check.
+#include "runtime/base/files/sha256.hpp"
 #include "runtime/etcd/api/services.hpp"
 #include "runtime/etcd/api/wire.hpp"
-#include "runtime/files/sha256.hpp"
 
 #include <algorithm>
 

@@ -4,10 +4,10 @@
 #include "runtime/access/etcd_roles.hpp"
 #include "runtime/access/rows.hpp"
 #include "runtime/access/rules.hpp"
+#include "runtime/base/files/sha256.hpp"
+#include "runtime/base/secrets/bcrypt.hpp"
 #include "runtime/etcd/files/permissions.hpp"
 #include "runtime/etcd/files/schema.hpp"
-#include "runtime/files/sha256.hpp"
-#include "runtime/secrets/bcrypt.hpp"
 
 #include <set>
 

@@ -2,8 +2,8 @@
 #include "runtime/etcd/files/bolt_reader.hpp"
 
 #include "actors/bytes.hpp"
+#include "runtime/base/files/sha256.hpp"
 #include "runtime/etcd/files/bolt_format.hpp"
-#include "runtime/files/sha256.hpp"
 
 #include <algorithm>
 #include <bit>

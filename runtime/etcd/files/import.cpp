@@ -5,8 +5,8 @@
 #include "actors/messages.pb.h"
 #include "runtime/access/rows.hpp"
 #include "runtime/access/rules.hpp"
+#include "runtime/base/files/sha256.hpp"
 #include "runtime/etcd/files/auth_records.hpp"
-#include "runtime/files/sha256.hpp"
 #include "runtime/machines/kv/batch.hpp"
 #include "runtime/machines/kv/large_requests.hpp"
 

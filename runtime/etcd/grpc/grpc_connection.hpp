@@ -2,12 +2,12 @@
 // One client's connection to a gRPC server.
 #pragma once
 
+#include "runtime/base/sockets/byte_stream.hpp"
+#include "runtime/base/sockets/socket_poll.hpp"
 #include "runtime/etcd/grpc/buffer_account.hpp"
 #include "runtime/etcd/grpc/grpc_exchange.hpp"
 #include "runtime/etcd/grpc/grpc_session.hpp"
 #include "runtime/ports/gateway/connection_roster.hpp"
-#include "runtime/sockets/byte_stream.hpp"
-#include "runtime/sockets/socket_poll.hpp"
 
 namespace quorate {
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/etcd/grpc/grpc_loop.hpp"
 
-#include "runtime/sockets/refusals.hpp"
+#include "runtime/base/sockets/refusals.hpp"
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>

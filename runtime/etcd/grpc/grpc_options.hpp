@@ -2,7 +2,7 @@
 // The settings and limits of a gRPC server.
 #pragma once
 
-#include "runtime/sockets/byte_stream.hpp"
+#include "runtime/base/sockets/byte_stream.hpp"
 
 #include <chrono>
 #include <cstdint>

@@ -3,10 +3,10 @@
 #pragma once
 
 #include "actors/errors.hpp"
+#include "runtime/base/sockets/listening_socket.hpp"
 #include "runtime/etcd/grpc/grpc_method.hpp"
 #include "runtime/etcd/grpc/grpc_options.hpp"
 #include "runtime/etcd/grpc/grpc_timer.hpp"
-#include "runtime/sockets/listening_socket.hpp"
 
 #include <thread>
 

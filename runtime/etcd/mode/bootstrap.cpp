@@ -4,10 +4,10 @@
 #include "actors/ensure.hpp"
 #include "actors/limits.hpp"
 #include "actors/wording.hpp"
+#include "runtime/base/sockets/ip_address.hpp"
 #include "runtime/etcd/files/bolt_reader.hpp"
 #include "runtime/etcd/files/schema.hpp"
 #include "runtime/etcd/files/wal.hpp"
-#include "runtime/sockets/ip_address.hpp"
 
 #include <sys/stat.h>
 #include <yaml-cpp/yaml.h>

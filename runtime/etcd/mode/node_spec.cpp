@@ -3,7 +3,7 @@
 
 #include "actors/service.hpp"
 #include "actors/wording.hpp"
-#include "runtime/sockets/ip_address.hpp"
+#include "runtime/base/sockets/ip_address.hpp"
 #include "runtime/spec/spec_keys.hpp"
 #include "runtime/spec/spec_reader.hpp"
 #include "runtime/spec/spec_spelling.hpp"

@@ -2,10 +2,10 @@
 // What etcd's flags ask of a node.
 #pragma once
 
+#include "runtime/base/log/logging.hpp"
+#include "runtime/base/sockets/service_url.hpp"
+#include "runtime/base/tls/etcd_tls.hpp"
 #include "runtime/etcd/mode/flag_values.hpp"
-#include "runtime/log/logging.hpp"
-#include "runtime/sockets/service_url.hpp"
-#include "runtime/tls/etcd_tls.hpp"
 
 namespace quorate::etcd_mode {
 

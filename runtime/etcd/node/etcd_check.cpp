@@ -3,9 +3,9 @@
 
 #include "actors/ensure.hpp"
 #include "actors/wording.hpp"
+#include "runtime/base/sockets/ip_address.hpp"
 #include "runtime/etcd/mode/bootstrap.hpp"
 #include "runtime/etcd/node/etcd_ports.hpp"
-#include "runtime/sockets/ip_address.hpp"
 
 #include <algorithm>
 #include <set>

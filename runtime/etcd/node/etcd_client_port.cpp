@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The etcd API as one of a node's client ports.
+#include "runtime/base/sockets/ip_address.hpp"
 #include "runtime/etcd/api/gateway.hpp"
 #include "runtime/etcd/api/services.hpp"
 #include "runtime/etcd/node/etcd_boot.hpp"
@@ -7,7 +8,6 @@
 #include "runtime/etcd/node/etcd_ports.hpp"
 #include "runtime/observe/metrics_page.hpp"
 #include "runtime/server/node_access.hpp"
-#include "runtime/sockets/ip_address.hpp"
 
 #include <algorithm>
 #include <system_error>

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/etcd/node/etcd_command.hpp"
 
+#include "runtime/base/supervision/self_restart.hpp"
 #include "runtime/etcd/api/options.hpp"
 #include "runtime/etcd/mode/bootstrap.hpp"
 #include "runtime/etcd/mode/node_spec.hpp"
@@ -8,7 +9,6 @@
 #include "runtime/server/version_report.hpp"
 #include "runtime/setup/registered_names.hpp"
 #include "runtime/storage/data_directory.hpp"
-#include "runtime/supervision/self_restart.hpp"
 
 #include <unistd.h>
 

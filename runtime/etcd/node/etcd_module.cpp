@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Chooses a node's modules, and starts it from etcd's flags if it has those.
 #include "runtime/etcd/node/etcd_module.hpp"
+#include "runtime/base/sockets/ip_address.hpp"
 #include "runtime/etcd/node/etcd_boot.hpp"
 #include "runtime/etcd/node/etcd_ports.hpp"
 #include "runtime/etcd/node/peer_gate.hpp"
 #include "runtime/recovery/backup.hpp"
 #include "runtime/recovery/history_watch.hpp"
 #include "runtime/server/node_access.hpp"
-#include "runtime/sockets/ip_address.hpp"
 #include "runtime/transport/transport.hpp"
 
 #include <algorithm>

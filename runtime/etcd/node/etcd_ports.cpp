@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/etcd/node/etcd_ports.hpp"
 
-#include "runtime/sockets/ip_address.hpp"
+#include "runtime/base/sockets/ip_address.hpp"
 #include "runtime/storage/durable_files.hpp"
 
 #include <algorithm>

@@ -2,12 +2,12 @@
 #include "runtime/etcd/node/peer_gate.hpp"
 
 #include "actors/wording.hpp"
+#include "runtime/base/sockets/ip_address.hpp"
 #include "runtime/etcd/api/members_view.hpp"
 #include "runtime/etcd/mode/settings.hpp"
 #include "runtime/members/epoch_lookup.hpp"
 #include "runtime/members/lineage.hpp"
 #include "runtime/members/listings.hpp"
-#include "runtime/sockets/ip_address.hpp"
 
 #include <algorithm>
 

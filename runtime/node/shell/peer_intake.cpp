@@ -2,7 +2,7 @@
 #include "runtime/node/shell/peer_intake.hpp"
 
 #include "actors/shell/wire_sizes.hpp"
-#include "runtime/files/process_limits.hpp"
+#include "runtime/base/files/process_limits.hpp"
 #include "runtime/messages/shell/type_ids.hpp"
 
 #include <caf/actor_system.hpp>

@@ -3,7 +3,7 @@
 
 #include "actors/ensure.hpp"
 #include "actors/shell/worker_pool.hpp"
-#include "runtime/files/process_limits.hpp"
+#include "runtime/base/files/process_limits.hpp"
 #include "runtime/node/shell/user_query_pool.hpp"
 
 #include <atomic>

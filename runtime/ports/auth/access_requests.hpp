@@ -4,7 +4,7 @@
 
 #include "actors/traffic.hpp"
 #include "runtime/access/access.pb.h"
-#include "runtime/secrets/passwords.hpp"
+#include "runtime/base/secrets/passwords.hpp"
 
 #include <functional>
 

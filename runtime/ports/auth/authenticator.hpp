@@ -3,11 +3,11 @@
 #pragma once
 
 #include "runtime/access/rules.hpp"
+#include "runtime/base/secrets/passwords.hpp"
 #include "runtime/ports/auth/access_requests.hpp"
 #include "runtime/ports/auth/denial.hpp"
 #include "runtime/ports/auth/guesses.hpp"
 #include "runtime/ports/auth/login_limits.hpp"
-#include "runtime/secrets/passwords.hpp"
 
 #include <map>
 #include <memory>

@@ -2,11 +2,11 @@
 #include "runtime/ports/http/http_connection.hpp"
 
 #include "actors/ensure.hpp"
+#include "runtime/base/sockets/refusals.hpp"
 #include "runtime/ports/http/cross_origin.hpp"
 #include "runtime/ports/http/http_backend.hpp"
 #include "runtime/ports/http/http_loop.hpp"
 #include "runtime/ports/http/http_security_headers.hpp"
-#include "runtime/sockets/refusals.hpp"
 
 #include <linux/sockios.h>
 #include <sys/ioctl.h>

@@ -2,6 +2,8 @@
 // One client's connection.
 #pragma once
 
+#include "runtime/base/sockets/byte_stream.hpp"
+#include "runtime/base/sockets/socket_poll.hpp"
 #include "runtime/encoding/trace_context.hpp"
 #include "runtime/messages/answer_budget.hpp"
 #include "runtime/messages/request_report.hpp"
@@ -9,8 +11,6 @@
 #include "runtime/ports/http/beast.hpp"
 #include "runtime/ports/http/http_output.hpp"
 #include "runtime/ports/http/http_parser.hpp"
-#include "runtime/sockets/byte_stream.hpp"
-#include "runtime/sockets/socket_poll.hpp"
 
 #include <chrono>
 #include <deque>

@@ -2,9 +2,9 @@
 // The client edge that speaks HTTP/1.1.
 #pragma once
 
+#include "runtime/base/sockets/listening_socket.hpp"
 #include "runtime/messages/traffic_counts.hpp"
 #include "runtime/ports/http/http_options.hpp"
-#include "runtime/sockets/listening_socket.hpp"
 
 #include <memory>
 #include <thread>

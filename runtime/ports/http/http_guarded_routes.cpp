@@ -3,10 +3,10 @@
 
 #include "runtime/access/keyspace_needs.hpp"
 #include "runtime/access/restricted_mode.hpp"
+#include "runtime/base/sockets/ip_address.hpp"
 #include "runtime/ports/http/cross_origin.hpp"
 #include "runtime/ports/http/foreign_page.hpp"
 #include "runtime/ports/http/http_access.hpp"
-#include "runtime/sockets/ip_address.hpp"
 
 #include <algorithm>
 #include <utility>

@@ -2,13 +2,13 @@
 #include "runtime/ports/http/http_loop.hpp"
 
 #include "actors/limits.hpp"
+#include "runtime/base/sockets/host_port.hpp"
+#include "runtime/base/sockets/listening_socket.hpp"
 #include "runtime/encoding/number.hpp"
 #include "runtime/framework/replicated/actor_request.hpp"
 #include "runtime/framework/replicated/trace_link.hpp"
 #include "runtime/messages/pool_messages.hpp"
 #include "runtime/ports/http/http_origin.hpp"
-#include "runtime/sockets/host_port.hpp"
-#include "runtime/sockets/listening_socket.hpp"
 
 #include <sys/socket.h>
 #include <unistd.h>

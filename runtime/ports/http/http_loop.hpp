@@ -2,6 +2,8 @@
 // The event loop behind an HTTP gateway.
 #pragma once
 
+#include "runtime/base/sockets/listening_socket.hpp"
+#include "runtime/base/sockets/socket_poll.hpp"
 #include "runtime/messages/traffic_counts.hpp"
 #include "runtime/ports/gateway/connection_roster.hpp"
 #include "runtime/ports/gateway/request_channel.hpp"
@@ -14,8 +16,6 @@
 #include "runtime/ports/http/http_guarded_routes.hpp"
 #include "runtime/ports/http/http_options.hpp"
 #include "runtime/ports/http/http_routes.hpp"
-#include "runtime/sockets/listening_socket.hpp"
-#include "runtime/sockets/socket_poll.hpp"
 
 #include <array>
 #include <atomic>

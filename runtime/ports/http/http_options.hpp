@@ -2,10 +2,10 @@
 // What an HTTP gateway is given.
 #pragma once
 
+#include "runtime/base/sockets/byte_stream.hpp"
 #include "runtime/messages/answer_budget.hpp"
 #include "runtime/ports/gateway/edge_backend.hpp"
 #include "runtime/ports/http/http_page.hpp"
-#include "runtime/sockets/byte_stream.hpp"
 
 #include <chrono>
 #include <string>

@@ -3,12 +3,12 @@
 #pragma once
 
 #include "actors/traffic.hpp"
+#include "runtime/base/secrets/secret_text.hpp"
 #include "runtime/messages/feed_messages.hpp"
 #include "runtime/ports/gateway/reconfiguration.hpp"
 #include "runtime/ports/http/http_answer.hpp"
 #include "runtime/ports/http/http_query.hpp"
 #include "runtime/ports/http/stream_progress.hpp"
-#include "runtime/secrets/secret_text.hpp"
 #include "runtime/shards/keyspace_messages.hpp"
 
 #include <functional>

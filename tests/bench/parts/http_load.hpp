@@ -2,7 +2,7 @@
 // Clients that write over HTTP as fast as they are answered.
 #pragma once
 
-#include "runtime/sockets/byte_stream.hpp"
+#include "runtime/base/sockets/byte_stream.hpp"
 #include "tests/bench/parts/figures.hpp"
 #include "tests/harness/process/http_client.hpp"
 

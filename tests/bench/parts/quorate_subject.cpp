@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tests/bench/parts/quorate_subject.hpp"
 
-#include "runtime/tls/tls_context.hpp"
+#include "runtime/base/tls/tls_context.hpp"
 #include "tests/built_files.hpp"
 
 #include <nlohmann/json.hpp>

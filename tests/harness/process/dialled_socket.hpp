@@ -2,7 +2,7 @@
 // The connection under the gRPC test client.
 #pragma once
 
-#include "runtime/sockets/ip_address.hpp"
+#include "runtime/base/sockets/ip_address.hpp"
 
 #include <memory>
 #include <string>

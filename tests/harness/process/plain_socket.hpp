@@ -2,7 +2,7 @@
 // A TCP connection of a test that says whatever it likes.
 #pragma once
 
-#include "runtime/sockets/byte_stream.hpp"
+#include "runtime/base/sockets/byte_stream.hpp"
 
 #include <chrono>
 #include <cstdint>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "actors/prng.hpp"
-#include "runtime/files/sha256.hpp"
+#include "runtime/base/files/sha256.hpp"
 #include "tests/runtime/etcd_files/memory_files.hpp"
 
 #include <doctest/doctest.h>

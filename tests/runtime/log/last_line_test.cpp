@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // However a process ends, it says why in one line.
 
-#include "runtime/log/last_line.hpp"
+#include "runtime/base/log/last_line.hpp"
 
 #include "actors/ensure.hpp"
 #include "actors/outbox.hpp"
 #include "actors/sanitized.hpp"
-#include "runtime/log/library_output.hpp"
-#include "runtime/log/logging.hpp"
+#include "runtime/base/log/library_output.hpp"
+#include "runtime/base/log/logging.hpp"
 #include "runtime/process_start.hpp"
 #include "tests/harness/core/temporary_directory.hpp"
 #include "tests/harness/process/child_test.hpp"

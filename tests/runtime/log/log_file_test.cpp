@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "runtime/log/log_file.hpp"
-#include "runtime/log/log_levels.hpp"
-#include "runtime/log/logging.hpp"
+#include "runtime/base/log/log_file.hpp"
+#include "runtime/base/log/log_levels.hpp"
+#include "runtime/base/log/logging.hpp"
 #include "tests/harness/core/temporary_directory.hpp"
 
 #include <doctest/doctest.h>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A log whose reader is slow, gone, or a full disk.
 
-#include "runtime/log/log_writer.hpp"
+#include "runtime/base/log/log_writer.hpp"
 
 #include <doctest/doctest.h>
 

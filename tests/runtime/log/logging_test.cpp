@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "runtime/log/logging.hpp"
+#include "runtime/base/log/logging.hpp"
 
 #include "actors/outbox.hpp"
-#include "runtime/log/time_stamp.hpp"
+#include "runtime/base/log/time_stamp.hpp"
 
 #include <doctest/doctest.h>
 #include <nlohmann/json.hpp>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A process that restarts itself while its other threads work.
-#include "runtime/supervision/self_restart.hpp"
+#include "runtime/base/supervision/self_restart.hpp"
 
-#include "runtime/log/last_line.hpp"
+#include "runtime/base/log/last_line.hpp"
 #include "runtime/process_start.hpp"
 #include "tests/harness/core/temporary_directory.hpp"
 #include "tests/harness/process/child_test.hpp"

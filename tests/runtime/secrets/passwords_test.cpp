@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "runtime/secrets/passwords.hpp"
+#include "runtime/base/secrets/passwords.hpp"
 
 #include <doctest/doctest.h>
 

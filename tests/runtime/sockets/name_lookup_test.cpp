@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Hosts that are given by name.
 
-#include "runtime/sockets/name_lookup.hpp"
+#include "runtime/base/sockets/name_lookup.hpp"
 
 #include <doctest/doctest.h>
 

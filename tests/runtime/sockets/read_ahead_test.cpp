@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "actors/prng.hpp"
-#include "runtime/sockets/read_ahead.hpp"
+#include "runtime/base/sockets/read_ahead.hpp"
 
 #include <doctest/doctest.h>
 

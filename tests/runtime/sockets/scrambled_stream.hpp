@@ -2,7 +2,7 @@
 // A byte stream that is no plain one.
 #pragma once
 
-#include "runtime/sockets/byte_stream.hpp"
+#include "runtime/base/sockets/byte_stream.hpp"
 
 #include <algorithm>
 #include <array>

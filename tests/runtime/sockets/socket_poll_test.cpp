@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "actors/prng.hpp"
-#include "runtime/sockets/socket_poll.hpp"
+#include "runtime/base/sockets/socket_poll.hpp"
 
 #include <doctest/doctest.h>
 

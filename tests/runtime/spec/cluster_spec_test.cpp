@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/base/sockets/ip_address.hpp"
 #include "runtime/messages/timings.hpp"
-#include "runtime/sockets/ip_address.hpp"
 #include "tests/runtime/spec/spec_fixture.hpp"
 #include "tests/source_dir.hpp"
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Caches and threads follow a container's limits.
-#include "runtime/files/process_limits.hpp"
+#include "runtime/base/files/process_limits.hpp"
 #include "runtime/storage/memory_plan.hpp"
 #include "runtime/storage/tree_shape.hpp"
 #include "tests/harness/core/temporary_directory.hpp"

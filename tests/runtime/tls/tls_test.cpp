@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "runtime/tls/tls_context.hpp"
+#include "runtime/base/tls/tls_context.hpp"
 
-#include "runtime/tls/certificates.hpp"
+#include "runtime/base/tls/certificates.hpp"
 #include "tests/harness/core/temporary_directory.hpp"
 #include "tests/harness/process/child_process.hpp"
 

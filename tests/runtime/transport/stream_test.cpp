@@ -2,8 +2,8 @@
 // Nodes that speak to one another over streams that are no plain ones.
 #include "runtime/transport/transport.hpp"
 
+#include "runtime/base/sockets/listening_socket.hpp"
 #include "runtime/messages/shell/register_messages.hpp"
-#include "runtime/sockets/listening_socket.hpp"
 #include "runtime/transport/event_loop.hpp"
 #include "runtime/transport/guard.hpp"
 #include "runtime/transport/stream_scribe.hpp"

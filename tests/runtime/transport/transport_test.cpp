@@ -4,8 +4,8 @@
 #include "runtime/transport/transport.hpp"
 
 #include "actors/shell/shell.hpp"
+#include "runtime/base/sockets/listening_socket.hpp"
 #include "runtime/messages/shell/register_messages.hpp"
-#include "runtime/sockets/listening_socket.hpp"
 #include "runtime/transport/connect.hpp"
 #include "runtime/transport/dial.hpp"
 #include "runtime/transport/guard.hpp"

@@ -2,6 +2,7 @@
 // /access: users, roles and tokens, and what has become of them.
 #include "runtime/access/message_grants.hpp"
 #include "runtime/access/rules.hpp"
+#include "runtime/base/secrets/passwords.hpp"
 #include "runtime/encoding/number.hpp"
 #include "runtime/framework/replicated/actor_request.hpp"
 #include "runtime/members/feature_level.hpp"
@@ -13,7 +14,6 @@
 #include "runtime/ports/http/pages/json_body.hpp"
 #include "runtime/ports/http/pages/kv_json.hpp"
 #include "runtime/ports/http/pages/pages.hpp"
-#include "runtime/secrets/passwords.hpp"
 
 #include <algorithm>
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "runtime/tls/certificates.hpp"
-#include "runtime/tls/tls_context.hpp"
+#include "runtime/base/tls/certificates.hpp"
+#include "runtime/base/tls/tls_context.hpp"
 #include "tests/harness/core/temporary_directory.hpp"
 #include "tests/runtime/edges/grpc/grpc_test_server.hpp"
 
