@@ -24,7 +24,6 @@ set(external_runtime_etcd_api OpenSSL::Crypto)
 set(external_runtime_etcd_files OpenSSL::Crypto)
 set(external_runtime_etcd_mode quorate_external::yaml-cpp)
 set(external_runtime_etcd_node quorate_external::prometheus-cpp-core)
-set(external_runtime_effects protobuf::libprotobuf)
 set(external_runtime_ports_http_pages ${json} OpenSSL::Crypto)
 # CLI11 has headers only, and nobody who links this needs them.
 set(external_runtime_cli ${json} OpenSSL::Crypto Threads::Threads)

@@ -13,7 +13,7 @@
 #include "runtime/framework/host/actor_meter.hpp"
 #include "runtime/framework/workflows/workflow_definition.hpp"
 #include "runtime/machines/actor_machine.hpp"
-#include "runtime/setup/pools_of_spec.hpp"
+#include "runtime/node/setup/pools_of_spec.hpp"
 #include "runtime/shards/shard_limits.hpp"
 
 #include <algorithm>

@@ -11,9 +11,9 @@
 #include "runtime/client/replaceable_backend.hpp"
 #include "runtime/etcd/node/etcd_module.hpp"
 #include "runtime/machines/actor_machine.hpp"
+#include "runtime/node/setup/registered_names.hpp"
 #include "runtime/server/host_process.hpp"
 #include "runtime/server/supervised_node.hpp"
-#include "runtime/setup/registered_names.hpp"
 #include "runtime/spec/spec_check.hpp"
 #include "runtime/transport/transport.hpp"
 

@@ -8,9 +8,9 @@
 #include "runtime/framework/pools/instances/pool_definition.hpp"
 #include "runtime/framework/replicated/actor_definition.hpp"
 #include "runtime/machines/machines.hpp"
+#include "runtime/node/setup/registered_names.hpp"
 #include "runtime/ports/gateway/edge_backend.hpp"
 #include "runtime/ports/http/http_page.hpp"
-#include "runtime/setup/registered_names.hpp"
 #include "runtime/spec/cluster_spec.hpp"
 #include "sync/registry.hpp"
 

@@ -6,8 +6,8 @@
 #include "runtime/embed/local_node.hpp"
 #include "runtime/framework/pools/instances/pool_host.hpp"
 #include "runtime/messages/shell/register_messages.hpp"
-#include "runtime/setup/node_of_spec.hpp"
-#include "runtime/setup/pools_of_spec.hpp"
+#include "runtime/node/setup/node_of_spec.hpp"
+#include "runtime/node/setup/pools_of_spec.hpp"
 
 #include <caf/actor_system.hpp>
 

@@ -5,7 +5,7 @@
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/members/founding.hpp"
 #include "runtime/members/revision_floor.hpp"
-#include "runtime/setup/node_of_spec.hpp"
+#include "runtime/node/setup/node_of_spec.hpp"
 
 namespace quorate {
 

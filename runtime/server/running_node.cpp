@@ -6,6 +6,8 @@
 #include "runtime/framework/pools/instances/pool_host.hpp"
 #include "runtime/machines/machines.hpp"
 #include "runtime/messages/shell/register_messages.hpp"
+#include "runtime/node/setup/node_of_spec.hpp"
+#include "runtime/node/setup/pools_of_spec.hpp"
 #include "runtime/observe/console_feed.hpp"
 #include "runtime/observe/hexadecimal.hpp"
 #include "runtime/ports/http/http_backend.hpp"
@@ -34,8 +36,6 @@
 #include "runtime/server/scale_down.hpp"
 #include "runtime/server/start_watch.hpp"
 #include "runtime/server/stopped_groups.hpp"
-#include "runtime/setup/node_of_spec.hpp"
-#include "runtime/setup/pools_of_spec.hpp"
 #include "runtime/transport/logger_release.hpp"
 
 #include <caf/actor_system.hpp>

@@ -4,10 +4,10 @@
 #include "runtime/members/founding.hpp"
 #include "runtime/members/member_features.hpp"
 #include "runtime/node/group_replay.hpp"
+#include "runtime/node/setup/node_of_spec.hpp"
 #include "runtime/placement/saved_assignments.hpp"
 #include "runtime/recovery/disk_shard_stores.hpp"
 #include "runtime/recovery/founded_spec.hpp"
-#include "runtime/setup/node_of_spec.hpp"
 #include "runtime/shards/map_claims.hpp"
 #include "runtime/storage/shard_directory.hpp"
 

@@ -4,9 +4,9 @@
 #include "actors/crash_notes.hpp"
 #include "actors/ensure.hpp"
 #include "runtime/framework/pools/instances/pool_host.hpp"
+#include "runtime/node/setup/node_of_spec.hpp"
+#include "runtime/node/setup/pools_of_spec.hpp"
 #include "runtime/node/shell/node_host.hpp"
-#include "runtime/setup/node_of_spec.hpp"
-#include "runtime/setup/pools_of_spec.hpp"
 #include "tests/cost/counted_storage.hpp"
 #include "tests/harness/caf/deterministic_system.hpp"
 

@@ -97,7 +97,7 @@ class Bank:
     def lease_consumer(self, group: Group, epoch: int = 0, done: int = 0) -> tuple[int, int]:
         """Takes the lease, or with `done` moves the cursor and releases it. Returns the epoch and the cursor.
 
-        The fields are those of Request.Consume and Grant in runtime/effects/effects.proto.
+        The fields are those of Request.Consume and Grant in runtime/framework/effects/effects.proto.
         """
         command = b"\x80" + encode({5: {1: "reminders", 2: "mailer", 4: epoch, 5: done, 6: done > 0}})
         with self.response("POST", group.url("/command", service=2, timeout_ms=60000), command) as response:

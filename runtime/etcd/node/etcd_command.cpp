@@ -6,8 +6,8 @@
 #include "runtime/etcd/mode/bootstrap.hpp"
 #include "runtime/etcd/mode/node_spec.hpp"
 #include "runtime/etcd/node/etcd_boot.hpp"
+#include "runtime/node/setup/registered_names.hpp"
 #include "runtime/server/version_report.hpp"
-#include "runtime/setup/registered_names.hpp"
 #include "runtime/storage/data_directory.hpp"
 
 #include <unistd.h>

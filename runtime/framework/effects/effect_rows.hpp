@@ -5,7 +5,7 @@
 #include "actors/bytes.hpp"
 #include "actors/ensure.hpp"
 #include "actors/store.hpp"
-#include "runtime/effects/effects.pb.h"
+#include "runtime/framework/effects/effects.pb.h"
 #include "runtime/framework/replicated/actor_request.hpp"
 
 namespace quorate {

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "actors/state_machine.hpp"
-#include "runtime/effects/singleton_leases.pb.h"
+#include "runtime/framework/effects/singleton_leases.pb.h"
 
 #include <optional>
 #include <string>

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "runtime/access/workflow_message_names.hpp"
-#include "runtime/effects/workflows.pb.h"
+#include "runtime/framework/effects/workflows.pb.h"
 #include "runtime/framework/replicated/actor_definition.hpp"
 #include "runtime/framework/replicated/actor_request.hpp"
 

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "runtime/client/backend.hpp"
-#include "runtime/effects/effects.pb.h"
+#include "runtime/framework/effects/effects.pb.h"
 
 #include <caf/actor.hpp>
 #include <caf/message.hpp>

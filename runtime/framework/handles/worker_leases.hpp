@@ -2,7 +2,7 @@
 // Decides when a worker takes, renews and hands over the leases of shards.
 #pragma once
 
-#include "runtime/effects/effects.pb.h"
+#include "runtime/framework/effects/effects.pb.h"
 #include "runtime/framework/handles/event_lane.hpp"
 
 #include <map>

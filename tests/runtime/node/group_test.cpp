@@ -3,7 +3,7 @@
 #include "actors/memory/memory_journal.hpp"
 #include "actors/memory/memory_store.hpp"
 #include "runtime/node/node.hpp"
-#include "runtime/setup/node_of_spec.hpp"
+#include "runtime/node/setup/node_of_spec.hpp"
 #include "tests/harness/core/invariant_trap.hpp"
 
 #include <doctest/doctest.h>

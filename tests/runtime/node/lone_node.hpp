@@ -4,8 +4,8 @@
 
 #include "actors/memory/memory_journal.hpp"
 #include "actors/memory/memory_store.hpp"
+#include "runtime/node/setup/node_of_spec.hpp"
 #include "runtime/node/shell/node_host.hpp"
-#include "runtime/setup/node_of_spec.hpp"
 
 #include <memory>
 #include <vector>

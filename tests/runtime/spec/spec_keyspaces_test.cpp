@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "actors/protobuf_versions.hpp"
-#include "runtime/setup/node_of_spec.hpp"
+#include "runtime/node/setup/node_of_spec.hpp"
 #include "tests/runtime/machines/tally_machine.hpp"
 #include "tests/runtime/spec/spec_fixture.hpp"
 

@@ -2,7 +2,7 @@
 // Compares what the bank's groups have recorded with a sequential model.
 #pragma once
 
-#include "runtime/effects/effects.pb.h"
+#include "runtime/framework/effects/effects.pb.h"
 #include "tests/harness/sim/simulator.hpp"
 #include "tests/shards/bank/bank.hpp"
 

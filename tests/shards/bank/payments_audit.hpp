@@ -2,7 +2,7 @@
 // Compares the notes of the bank's askers and workflows with a sequential model.
 #pragma once
 
-#include "runtime/effects/workflows.pb.h"
+#include "runtime/framework/effects/workflows.pb.h"
 #include "tests/harness/core/check.hpp"
 #include "tests/shards/bank/payments.hpp"
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "runtime/migration/format1_segment.hpp"
+#include "runtime/recovery/migration/format1_segment.hpp"
 
 #include "actors/bytes.hpp"
 #include "actors/crc32c.hpp"

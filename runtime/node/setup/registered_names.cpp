@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "runtime/setup/registered_names.hpp"
+#include "runtime/node/setup/registered_names.hpp"
 
 #include "actors/rows.hpp"
 #include "balancers/registry.hpp"

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "actors/journal.hpp"
-#include "runtime/migration/format1_segment.hpp"
+#include "runtime/recovery/migration/format1_segment.hpp"
 
 namespace quorate::migration {
 

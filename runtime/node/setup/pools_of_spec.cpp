@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "runtime/setup/pools_of_spec.hpp"
+#include "runtime/node/setup/pools_of_spec.hpp"
 
 #include "actors/wording.hpp"
 #include "balancers/registry.hpp"

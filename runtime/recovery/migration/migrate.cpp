@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "runtime/migration/migrate.hpp"
+#include "runtime/recovery/migration/migrate.hpp"
 
 #include "runtime/base/log/logging.hpp"
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/members/founding.hpp"
-#include "runtime/migration/format1_journal.hpp"
+#include "runtime/recovery/migration/format1_journal.hpp"
 #include "runtime/state/store_keys.hpp"
 #include "runtime/storage/rocks_store.hpp"
 

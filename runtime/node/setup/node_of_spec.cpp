@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "runtime/setup/node_of_spec.hpp"
+#include "runtime/node/setup/node_of_spec.hpp"
 
 #include "actors/ensure.hpp"
 #include "actors/plugin_table.hpp"
