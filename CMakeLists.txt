@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 cmake_minimum_required(VERSION 4.4)
-project(quorate VERSION 0.6.0 LANGUAGES CXX)
+project(quorate VERSION 0.7.0 LANGUAGES CXX)
 include(cmake/require_compiler.cmake)
 
 option(QUORATE_TESTS "Build the tests, the benchmarks and the samples" ${PROJECT_IS_TOP_LEVEL})

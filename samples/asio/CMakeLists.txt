@@ -6,7 +6,7 @@ set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 
 if(NOT TARGET quorate::client)
-  find_package(quorate 0.6 REQUIRED COMPONENTS client)
+  find_package(quorate 0.7 REQUIRED COMPONENTS client)
 endif()
 find_package(Boost 1.74 REQUIRED)
 

@@ -170,7 +170,7 @@ spec:
           labelSelector: { matchLabels: { app: "quorate" } }
       containers:
         - name: node
-          image: "localhost/quorate:0.6.0"
+          image: "localhost/quorate:0.7.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
@@ -247,7 +247,7 @@ spec:
       initContainers:
         # The Service has only ready pods. /readyz would also wait for free disk space.
         - name: wait
-          image: "localhost/quorate:0.6.0"
+          image: "localhost/quorate:0.7.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
@@ -257,7 +257,7 @@ spec:
           volumeMounts: [{ name: identity, mountPath: /identity }]
       containers:
         - name: add-backup
-          image: "localhost/quorate:0.6.0"
+          image: "localhost/quorate:0.7.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
@@ -266,7 +266,7 @@ spec:
           args: ["--endpoints=quorate-clients:8101", --identity=/identity/admin, user, add, "backup", --if-absent, "--role=backup"]
           volumeMounts: [{ name: identity, mountPath: /identity }]
         - name: add-metrics
-          image: "localhost/quorate:0.6.0"
+          image: "localhost/quorate:0.7.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
@@ -321,7 +321,7 @@ spec:
           automountServiceAccountToken: false
           containers:
             - name: backup
-              image: "localhost/quorate:0.6.0"
+              image: "localhost/quorate:0.7.0"
               imagePullPolicy: IfNotPresent
               terminationMessagePolicy: FallbackToLogsOnError
               securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
@@ -378,7 +378,7 @@ spec:
           serviceAccountName: quorate-renew
           containers:
             - name: certificates
-              image: "localhost/quorate:0.6.0"
+              image: "localhost/quorate:0.7.0"
               imagePullPolicy: IfNotPresent
               terminationMessagePolicy: FallbackToLogsOnError
               securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
@@ -488,7 +488,7 @@ spec:
       serviceAccountName: quorate-issue
       containers:
         - name: certificates
-          image: "localhost/quorate:0.6.0"
+          image: "localhost/quorate:0.7.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }

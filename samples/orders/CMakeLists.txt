@@ -6,7 +6,7 @@ set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 
 if(NOT quorate_node_FOUND)
-  find_package(quorate 0.6 REQUIRED)
+  find_package(quorate 0.7 REQUIRED)
 endif()
 find_package(doctest REQUIRED)
 enable_testing()

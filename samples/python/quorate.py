@@ -53,7 +53,7 @@ from typing import Any
 __all__ = ["Actor", "Cluster", "Event", "Keyspace", "KeyspaceWatch", "Lock", "LockLost", "Pending", "Pool",
            "Refused", "RunFailed", "Task", "TaskCancelled", "TaskDeferred", "TaskRejected", "UnknownOutcome",
            "Unreachable", "Workflow"]
-__version__ = "0.6.0"
+__version__ = "0.7.0"
 
 _log = logging.getLogger("quorate")
 _FROM_ENVIRONMENT: Any = object()

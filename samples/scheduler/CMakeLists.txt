@@ -6,7 +6,7 @@ set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 
 if(NOT TARGET quorate::core)
-  find_package(quorate 0.6 REQUIRED COMPONENTS core)
+  find_package(quorate 0.7 REQUIRED COMPONENTS core)
 endif()
 
 add_executable(scheduler main.cpp)

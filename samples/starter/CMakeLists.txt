@@ -11,7 +11,7 @@ if(QUORATE_GIT_REPOSITORY)
   FetchContent_Declare(quorate GIT_REPOSITORY "${QUORATE_GIT_REPOSITORY}" GIT_TAG "${QUORATE_GIT_TAG}")
   FetchContent_MakeAvailable(quorate)
 elseif(NOT quorate_node_FOUND)
-  find_package(quorate 0.6 REQUIRED)
+  find_package(quorate 0.7 REQUIRED)
 endif()
 
 add_executable(starter main.cpp)

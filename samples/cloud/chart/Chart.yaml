@@ -3,6 +3,6 @@ apiVersion: v2
 name: quorate
 description: A leaderless replicated log and key-value store, with TLS, monitoring and backups
 type: application
-version: 0.6.0
-appVersion: "0.6.0"
+version: 0.7.0
+appVersion: "0.7.0"
 kubeVersion: ">=1.27.0-0"
