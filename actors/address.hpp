@@ -31,10 +31,6 @@ struct role_address {
   epoch_id epoch;
   role_kind role = role_kind::node;
   friend constexpr auto operator<=>(const role_address&, const role_address&) = default;
-
-  /// The former names of `key_prefix_of` and `key_prefix_bytes` (journal.hpp).
-  [[nodiscard]] std::string prefix() const;
-  static constexpr std::size_t prefix_bytes = 1 + 4 + 8;
 };
 
 /// The address of a role that outlives epochs: of this group, or of the process.

@@ -42,10 +42,6 @@ private:
 
 }  // namespace
 
-std::string role_address::prefix() const {
-  return key_prefix_of(*this);
-}
-
 std::string key_prefix_of(const role_address& role) {
   std::string out;
   put_big(out, static_cast<std::uint8_t>(role.role));

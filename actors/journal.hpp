@@ -16,7 +16,7 @@ namespace quorate {
 /// What the keys of a role's own space begin with; fixed length, so that no space's keys begin with another's. Roles that
 /// outlive epochs (replica, founding) use epoch 0.
 [[nodiscard]] std::string key_prefix_of(const role_address& role);
-inline constexpr std::size_t key_prefix_bytes = role_address::prefix_bytes;
+inline constexpr std::size_t key_prefix_bytes = 1 + 4 + 8;
 
 /// One change in a journal. Keys are full keys: space prefix, then the role's key.
 struct journal_op {

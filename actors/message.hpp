@@ -43,8 +43,6 @@ enum class role_kind : std::uint8_t {
   reconciler,      ///< starts and erases this node's shard replicas
   pool_router,     ///< sends calls to the nodes that run a pool's instances
   pool_service,    ///< passes pool routers' calls to this node's instances
-
-  desk = client_service,  ///< the former name
 };
 
 [[nodiscard]] std::string_view to_string(role_kind p);

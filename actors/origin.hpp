@@ -86,8 +86,6 @@ public:
     foreign,     ///< another cluster, group or epoch, or no member
     other_disk,  ///< the right node on a disk that is not a member
     old_boot,    ///< from a process that is no more
-
-    stranger = foreign,  ///< the former name
   };
 
   /// `self`: the role itself, as it stamps what it sends. With no `members`, any node passes (before founding).

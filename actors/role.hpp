@@ -18,19 +18,6 @@ namespace quorate {
 
 class role_spawner;
 
-namespace detail {
-
-/// `R::kind`, or `R::place` for a role that uses the former name.
-template <class R>
-[[nodiscard]] constexpr auto own_kind_of() {
-  if constexpr (requires { R::kind == role_kind::node; })
-    return role_kind{R::kind};
-  else if constexpr (requires { R::place == role_kind::node; })
-    return role_kind{R::place};
-}
-
-}  // namespace detail
-
 /// A role is a plain class: no clock, thread, file or randomness of its own (docs/internals/architecture.md).
 ///   using out = outbox<messages it sends...>;
 ///   using handles = messages<messages it takes...>;
@@ -48,7 +35,7 @@ template <class R>
 concept role_class = requires {
   typename R::out;
   typename R::handles;
-  { detail::own_kind_of<R>() } -> std::convertible_to<role_kind>;
+  { R::kind } -> std::convertible_to<role_kind>;
 };
 
 /// All kinds that an R serves, its own first. A protocol whose natural shape is one role per member serves proposer,
@@ -56,11 +43,11 @@ concept role_class = requires {
 template <role_class R>
 [[nodiscard]] constexpr auto kinds_of() {
   if constexpr (requires { R::also.size(); }) {
-    std::array<role_kind, R::also.size() + 1> all{detail::own_kind_of<R>()};
+    std::array<role_kind, R::also.size() + 1> all{R::kind};
     std::copy(R::also.begin(), R::also.end(), all.begin() + 1);
     return all;
   } else {
-    return std::array<role_kind, 1>{detail::own_kind_of<R>()};
+    return std::array<role_kind, 1>{R::kind};
   }
 }
 
@@ -88,8 +75,6 @@ public:
   /// The kinds that it serves, its own first: the one whose key space in the journal it has.
   [[nodiscard]] virtual std::span<const role_kind> kinds() const = 0;
   [[nodiscard]] role_kind kind() const { return kinds().front(); }
-  /// The former name of `kind`.
-  [[nodiscard]] role_kind place() const { return kind(); }
   virtual void recover(const journal_view& saved) = 0;
   virtual void start() = 0;
   /// See `role_runner::adopt`.

@@ -5,7 +5,6 @@
 #include "actors/ids.hpp"
 
 #include <algorithm>
-#include <map>  // Programs of earlier releases may rely on it.
 #include <optional>
 #include <utility>
 #include <vector>

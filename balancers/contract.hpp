@@ -39,9 +39,7 @@ public:
   virtual ~policy() = default;
 
   /// Whether it always picks its own node. Then it is never asked, and commands skip the balancer.
-  [[nodiscard]] virtual bool always_local() const { return stays_home(); }
-  /// The former name of `always_local`. A policy may override either.
-  [[nodiscard]] virtual bool stays_home() const { return false; }
+  [[nodiscard]] virtual bool always_local() const { return false; }
   /// Other nodes may be picked from now on. Called before the first `pick`, too.
   virtual void nodes_changed(std::span<const candidate> nodes) { static_cast<void>(nodes); }
   /// The position in `from.nodes` of the node that is to take a command with this routing key.

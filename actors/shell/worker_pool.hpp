@@ -6,7 +6,6 @@
 
 #include <semaphore.h>
 
-#include <condition_variable>  // Programs of earlier releases may rely on it.
 #include <deque>
 #include <functional>
 #include <mutex>

@@ -50,7 +50,6 @@ public:
   using handles = messages<with_payload<Suggest>, Prepare, AcceptNoops, with_payload<Accept>, Recall,
                            BarrierQuery, Saved, OwnClaim, Moved, forget>;
   static constexpr role_kind kind = role_kind::acceptor;
-  static constexpr role_kind place = kind;  ///< the former name
 
   /// So many votes on suggestions of others go along with what a member is told. Of the rest it hears from their owners.
   static constexpr std::size_t riding_max = 64;

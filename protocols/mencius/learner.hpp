@@ -57,7 +57,6 @@ public:
       messages<Votes, with_payload<Body>, Position, Ask, Facts, with_payload<Chosen>, Forgotten, BarrierReply,
                Began, Tell, Refused, Settled, Reads, NextSlot, fast_forward, barrier, announce_commits>;
   static constexpr role_kind kind = role_kind::learner;
-  static constexpr role_kind place = kind;  ///< the former name
 
   /// \pre the context's options are valid. Only tests pass a quorum or other blocks.
   explicit learner(const protocol_context& context);

@@ -43,7 +43,6 @@ public:
                            with_payload<HandOff>, HandedOver, Reserved, InUse, Promised, Decided, Voided,
                            Advanced, Revoke, Pace, NextSlotQuery>;
   static constexpr role_kind kind = role_kind::proposer;
-  static constexpr role_kind place = kind;  ///< the former name
 
   static constexpr std::uint64_t rounds_reserved = 10'000;  ///< by one save of the ceiling
   static constexpr duration tick = std::chrono::milliseconds{10};

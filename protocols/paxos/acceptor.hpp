@@ -39,7 +39,6 @@ public:
   using out = outbox<with_payload<Promise>, Nack, with_payload<Accepted>, Forgotten, BarrierReply, InUse>;
   using handles = messages<Prepare, with_payload<Accept>, Ask, BarrierQuery, forget>;
   static constexpr role_kind kind = role_kind::acceptor;
-  static constexpr role_kind place = kind;  ///< the former name
 
   static constexpr std::size_t ask_slots_max = 64;  ///< votes in one answer
 

@@ -45,7 +45,6 @@ public:
                      fell_behind>;
   using handles = messages<with_payload<Accepted>, Forgotten, BarrierReply, Position, fast_forward, barrier>;
   static constexpr role_kind kind = role_kind::learner;
-  static constexpr role_kind place = kind;  ///< the former name
 
   static constexpr slot ask_slots_max = 64;  ///< asked about, or taken over, at a time
 

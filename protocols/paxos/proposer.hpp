@@ -35,7 +35,6 @@ public:
   using handles = messages<propose, withdraw_proposal, step_aside, with_payload<Promise>, Nack, Decided,
                            Advanced, Takeover, InUse, with_payload<Delegate>, Ordered>;
   static constexpr role_kind kind = role_kind::proposer;
-  static constexpr role_kind place = kind;  ///< the former name
 
   static constexpr std::uint64_t rounds_reserved = 10'000;  ///< by one save of the ceiling
   static constexpr duration tick = std::chrono::milliseconds{10};

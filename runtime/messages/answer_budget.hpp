@@ -81,8 +81,6 @@ private:
 /// These bytes; the lease is given back with the last of them.
 [[nodiscard]] inline payload leased_payload(std::string bytes, answer_lease lease) {
   struct holder {
-    // Clang 14 makes no aggregate from parentheses.
-    holder(std::string all, answer_lease room) : bytes(std::move(all)), lease(std::move(room)) {}
     std::string bytes;
     answer_lease lease;
   };

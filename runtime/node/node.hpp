@@ -37,8 +37,6 @@ public:
   /// If this program lacks the shard's machine, the replica is not started and its data is left alone.
   void on(const start_shard& message);
   void on(const erase_shard& message);
-  [[nodiscard, deprecated("use the shard figures of the node's status")]] std::vector<group_id>
-  shards_running() const;
 
   [[nodiscard]] bool has_group() const { return group_.has_value(); }
   /// Of the newest epoch. \pre has_group

@@ -60,14 +60,6 @@ void node::on(const erase_shard& message) {
   setup_.shard_host->erase_group(message.group, message.set_aside);
 }
 
-std::vector<group_id> node::shards_running() const {
-  std::vector<group_id> ids;
-  ids.reserve(shards_.size());
-  for (const auto& [id, shard] : shards_)
-    ids.push_back(id);
-  return ids;
-}
-
 void node::adopt(const group& shard) {
   // The replica last: the epoch's roles can be found by now.
   for (const auto role : {role_kind::sync, role_kind::replica}) {

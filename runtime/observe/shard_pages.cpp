@@ -32,10 +32,6 @@ std::string holder_name(const shards::Shard* row, node_id node) {
 
 }  // namespace
 
-bool shard_available(const shards::Shard& row, const shard_view& view) {
-  return shard_judge{view}.health_of(row).available;
-}
-
 nlohmann::ordered_json shard_json(const shard_placement& shard) {
   nlohmann::ordered_json out{
       {"shard", shard.shard}, {"members", shard.members}, {"target", shard.target}, {"why", shard.why}};

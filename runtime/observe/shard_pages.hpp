@@ -9,9 +9,6 @@
 
 namespace quorate {
 
-/// See shard_health::available.
-[[nodiscard]] bool shard_available(const shards::Shard& row, const shard_view& view);
-
 /// One entry of `shards` in GET /keyspaces/K. \pre `shard` was made from a view
 [[nodiscard]] nlohmann::ordered_json shard_json(const shard_placement& shard);
 

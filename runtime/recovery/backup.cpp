@@ -179,11 +179,6 @@ std::function<bool(std::string&)> write_empty_snapshot(const wire::SnapshotHead&
   return write_snapshot(std::make_shared<no_rows>(), head);
 }
 
-status restore_backup(const node_storage& storage, const std::string& cluster_name, const std::string& file,
-                      const known_names& known, node_logger& log) {
-  return restore_snapshot(storage, cluster_name, file, file_as_source(file), known, log, nullptr, {});
-}
-
 status restore_snapshot(const node_storage& storage, const std::string& cluster_name, const std::string& name,
                         const snapshot_source& read, const known_names& known, node_logger& log,
                         const std::function<status()>& before_commit, std::string_view origin,

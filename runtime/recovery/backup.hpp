@@ -34,12 +34,9 @@ begin_backup(const node_storage& storage, std::string_view machine, wire::Snapsh
 /// Returns a generator of the snapshot of a shard that has executed nothing. \pre head.next() == 0
 [[nodiscard]] std::function<bool(std::string&)> write_empty_snapshot(const wire::SnapshotHead& head);
 
-/// Makes an empty data directory the only member of a cluster with the state in `file`.
-/// Errors: bad_config if the directory is in use by a cluster or the file does not fit, io_failed.
-[[nodiscard]] status restore_backup(const node_storage& storage, const std::string& cluster_name,
-                                    const std::string& file, const known_names& known, node_logger& log);
-
-/// The same for a snapshot that `read` supplies, and that messages call `name`. Its rows go straight into the store.
+/// Makes an empty data directory the only member of a cluster with the state in the snapshot that `read` supplies, and that
+/// messages call `name`. Its rows go straight into the store.
+/// Errors: bad_config if the directory is in use by a cluster or the snapshot does not fit, io_failed.
 /// `before_commit` may be null. It is called once they are all verified, and its failure ends the restore.
 /// The new history records `origin`; see members/lineage.hpp.
 [[nodiscard]] status restore_snapshot(const node_storage& storage, const std::string& cluster_name,

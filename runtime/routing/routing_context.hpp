@@ -53,17 +53,16 @@ struct routed_request {
 /// What a stream keeps when it goes from one group to another.
 struct routed_stream {
   routed_stream() = default;
-  /// Starts with the request's credits. Both conversions are implicit, because released interfaces have the request itself.
-  routed_stream(feed_subscribe asked);
-  operator const feed_subscribe&() const { return request; }
+  /// Starts with the request's credits.
+  explicit routed_stream(feed_subscribe asked);
 
   feed_subscribe request;
   std::int64_t credits = 0;              ///< of the owner; below 0 after a large row
   std::optional<std::string> last = {};  ///< the key of the last row delivered
   bool told = false;                     ///< the owner has had a part
   std::uint64_t first_told = 0;          ///< the start of the window in that part
-  std::uint64_t keyspace_id = 0;  ///< that the positions belong to; 0 if an older release sent the routes
-  group_id ended{};               ///< a sealed parent that it has left; 0: none
+  std::uint64_t keyspace_id = 0;         ///< that the positions belong to
+  group_id ended{};                      ///< a sealed parent that it has left; 0: none
 
   void add_credits(std::size_t bytes);
 };

@@ -75,7 +75,7 @@ void shard_router::submit(client_request request, time_point now) {
 void shard_router::subscribe(feed_subscribe request, time_point now) {
   if (streams_.contains(request.id))
     return;
-  route_stream(std::move(request), now);
+  route_stream(routed_stream{std::move(request)}, now);
 }
 
 void shard_router::route_stream(routed_stream stream, time_point now) {

@@ -574,12 +574,6 @@ const cluster_spec& running_node::spec() const {
   return assembly_->boot_.spec;
 }
 
-running_node::part_list running_node::parts() {
-  const auto& a = *assembly_;
-  return {&a.boot_,      a.system_.get(), a.links_,        a.network_.get(),
-          a.host_.get(), a.http_.get(),   a.monitor_.get()};
-}
-
 status running_node::start() {
   const logger_release release;
   return assembly_->start();

@@ -131,18 +131,6 @@ public:
   /// The actor that serves the native client protocol.
   [[nodiscard]] caf::strong_actor_ptr client_service() const;
 
-  /// For `legacy_node`. `boot` is complete after `open`; the others are null until `start`.
-  struct part_list {
-    const booted_node* boot;
-    caf::actor_system* system;
-    std::shared_ptr<quorate::links> links;
-    transport* network;
-    node_host* host;
-    http_gateway* http;
-    node_monitor* monitor;
-  };
-  [[nodiscard]] part_list parts();
-
 private:
   class assembly;
   std::unique_ptr<assembly> assembly_;

@@ -32,8 +32,6 @@ struct mutations {
   std::function<std::unique_ptr<state_machine>(std::unique_ptr<state_machine>, node_id)> replace_machine;
   /// Every role that starts is what this makes of it.
   std::function<std::unique_ptr<any_role>(std::unique_ptr<any_role>, const role_identity&)> replace_role;
-  /// The former name of `replace_role`. If both are set, this one is applied first.
-  decltype(replace_role) bend_role = {};
   bool unbounded_backlog = false;  ///< nodes ignore scenario::backlog_bytes_max
   /// Adds to the changes that turn a copy of `parent` into its child's store.
   std::function<void(const store_view& parent, store_batch& changes)> edit_clone = {};

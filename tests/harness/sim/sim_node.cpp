@@ -331,8 +331,6 @@ sim_role* sim_node::find(const role_address& role, std::uint64_t serial) {
 
 void sim_node::run(std::unique_ptr<any_role> role, const role_identity& identity) {
   const auto address = identity.at;
-  if (around_.mutants.bend_role)
-    role = around_.mutants.bend_role(std::move(role), identity);
   if (around_.mutants.replace_role)
     role = around_.mutants.replace_role(std::move(role), identity);
   const std::vector<role_kind> kinds(role->kinds().begin(), role->kinds().end());
