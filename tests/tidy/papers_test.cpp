@@ -265,14 +265,9 @@ bool is_user_page(const std::string& path) {
           !for_developers.contains(path));
 }
 
-/// Lines of user pages that name a feature level, or a release that has a page docs/upgrading/from-VERSION.md.
+/// Lines of user pages that name a feature level, or a release before 0.6.0.
 strings remarks_on_old_releases(const tree& files) {
-  constexpr std::string_view prefix = "docs/upgrading/from-";
-  std::string names = R"re([Ll]evels? (?:is )?(?:below )?\d+)re";
-  for (const auto& [path, text] : files)
-    if (path.starts_with(prefix) && is_page(path))
-      names += "|" + std::regex_replace(fs::path{path.substr(prefix.size())}.stem().string(),
-                                        std::regex{R"re(\.)re"}, R"re(\.)re");
+  const std::string names = R"re([Ll]evels? (?:is )?(?:below )?\d+|22c6551|4716c50|0\.[2-5]\.0)re";
   const std::regex pattern{R"re((?:^|[^\w.])()re" + names + R"re()\b)re"};
   strings out;
   for (const auto& [path, text] : files) {
@@ -331,7 +326,7 @@ TEST_CASE("every page leads where it says, and has the form that readers rely on
   for (const auto& fault : faults_of_citations(files))
     FAIL_CHECK(fault);
   for (const auto& remark : remarks_on_old_releases(files))
-    FAIL_CHECK(remark << "; move the remark to docs/upgrading/");
+    FAIL_CHECK(remark << "; move the remark to docs/operations/upgrading.md");
   for (const auto& folder : undescribed_folders(files))
     FAIL_CHECK(folder << ": has no README.md");
 }
@@ -422,11 +417,9 @@ TEST_CASE("a dated page is rejected in any folder") {
 }
 
 TEST_CASE("a user page that names a feature level or an old release is found") {
-  tree files{{"docs/operations/upgrading.md", "Raise it to level 7.\n"},
-             {"docs/upgrading/from-0.3.0.md", "0.3.0 has level 6.\n"},
-             {"docs/upgrading/from-22c6551.md", ""},
+  tree files{{"docs/operations/upgrading.md", "0.3.0 has level 6.\n"},
              {"docs/internals/storage.md", "The conversion from level 4.\n"},
-             {"docs/guides/kv.md", "Raise the feature level of 0.5.0 at 10.0.3.0 or 0:3:0.\n"}};
+             {"docs/guides/kv.md", "Raise the feature level of 0.6.0 at 10.0.3.0 or 0:3:0.\n"}};
   CHECK(remarks_on_old_releases(files).empty());
   files["docs/guides/kv.md"] = "It needs [feature level 6](upgrading.md).\nNodes of 0.3.0.\n22c6551 did.\n";
   CHECK(remarks_on_old_releases(files) == strings{"docs/guides/kv.md:1: names level 6",
