@@ -2,7 +2,6 @@
 // The messages on a client's way in and out (docs/internals/architecture.md). They stay inside a node, except where said.
 #pragma once
 
-#include "actors/change_pointer.hpp"
 #include "actors/command.hpp"
 #include "actors/message.hpp"
 #include "actors/outbox.hpp"
@@ -65,8 +64,6 @@ struct client_request {
   /// its answer.
   std::uint64_t line = 0;
   bool about_users = false;  ///< not for the state machine: `body` is an access::Change or an access::Query
-  /// A reconfiguration, for HTTP handlers and backends written for version 0.1.0. Others use `admin_backend`.
-  change_pointer change = {};
   bool frees_space = false;  ///< of a write: see state_machine::frees_space
   shard_selector shards = {};
   /// Not for the state machine: a write's `body` is a shards::Command, and a read returns the version of the shard map.

@@ -203,12 +203,6 @@ struct cluster_wish {
   friend bool operator==(const cluster_wish&, const cluster_wish&) = default;
 };
 
-/// See change_pointer.
-template <class Deferred>
-struct reconfiguration_of {
-  using type = cluster_wish;
-};
-
 struct change_request {
   token id;  ///< the gateway's own name for it, see request_token; none: nobody waits for an answer
   cluster_wish what;

@@ -14,25 +14,7 @@ waiting_room::waiting_room(listening_socket socket, page_facts facts, stream_fac
   options.node = facts_.name;
   options.streams = std::move(streams);
   options.pages = http_pages();
-  edge_backend backend;
-  backend.submit = [this](std::vector<client_request> requests) {
-    std::vector<client_reply> replies;
-    for (const auto& r : requests)
-      replies.push_back(
-          {r.id, errc::not_founded, payload{"this node has no cluster yet: " + board().reason}});
-    http_->answer(std::move(replies));
-  };
-  backend.subscribe = [this](const feed_subscribe& stream) {
-    http_->feed(
-        {{stream.id, {}, errc::not_founded, payload{"this node has no cluster yet: " + board().reason}}});
-  };
-  backend.credit = [](const feed_credit&) {};
-  backend.admin = this;
-  backend.health = [this] { return health_of(board(), facts_.self); };
-  backend.cluster = [this] { return cluster_page(facts_, board()); };
-  backend.metrics = [this] { return waiting_metrics_page(facts_); };
-  backend.balance = std::bind_front(&waiting_room::set_balancer, this);
-  http_ = std::make_unique<http_gateway>(socket.address(), options, std::move(backend));
+  http_ = std::make_unique<http_gateway>(socket.address(), options, interfaces());
   failed_ = http_->bind(std::move(socket));
   if (!failed_)
     failed_ = http_->start();
@@ -42,17 +24,27 @@ waiting_room::~waiting_room() {
   http_->stop();
 }
 
-void waiting_room::reconfigure(reconfiguration_request, std::function<void(reconfiguration_reply)> done) {
-  // The caller may be waiting too, and quotes this text in its own reason. So it must not quote ours.
-  done({errc::not_founded, "this node has no cluster yet: it is itself waiting to bootstrap or join"});
+void waiting_room::submit(std::vector<client_request> requests) {
+  std::vector<client_reply> replies;
+  for (const auto& request : requests)
+    replies.push_back({request.id, errc::not_founded, refusal()});
+  http_->answer(std::move(replies));
+}
+
+void waiting_room::subscribe(feed_subscribe stream) {
+  http_->feed({{stream.id, {}, errc::not_founded, refusal()}});
 }
 
 void waiting_room::administer(keyspace_admin request, std::function<void(const client_reply&)> done) {
-  done({request.id, errc::not_founded, payload{"this node has no cluster yet: " + board().reason}});
+  done({request.id, errc::not_founded, refusal()});
 }
 
-status waiting_room::set_balancer(balancers::chosen_policy) {
-  return failure{errc::not_founded, "This node does not belong to a cluster yet."};
+payload waiting_room::refusal() const {
+  return payload{"this node has no cluster yet: " + board().reason};
+}
+
+std::string waiting_room::metrics() const {
+  return waiting_metrics_page(facts_);
 }
 
 void waiting_room::say(const std::string& reason, const std::string& loading_peer) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "runtime/observe/cluster_page.hpp"
+#include "runtime/ports/gateway/unjoined_backend.hpp"
 #include "runtime/ports/http/http_gateway.hpp"
 
 #include <memory>
@@ -13,7 +14,7 @@ namespace quorate {
 
 /// Serves the pages of a node that waits to be taken into a cluster: they say what it waits for, and all else is told that there is no
 /// cluster yet. Ends with the object; whoever has connected since and was not answered is the next gateway's.
-class waiting_room : private admin_backend {
+class waiting_room : private unjoined_backend {
 public:
   /// `facts`: of the node, as its page shows them.
   waiting_room(listening_socket socket, page_facts facts, stream_factory streams = plain_streams,
@@ -30,15 +31,15 @@ public:
   [[nodiscard]] const status& failed() const { return failed_; }
 
 private:
-  void reconfigure(reconfiguration_request request, std::function<void(reconfiguration_reply)> done) override;
+  void submit(std::vector<client_request> requests) override;
+  void subscribe(feed_subscribe stream) override;
   void administer(keyspace_admin request, std::function<void(const client_reply&)> done) override;
-  [[nodiscard]] status set_balancer(balancers::chosen_policy policy) override;
-  [[nodiscard]] std::optional<std::string> welcome(disk_id) const override { return std::nullopt; }
-  [[nodiscard]] std::function<bool(std::string&)> backup(wire::SnapshotHead&) const override { return {}; }
-  [[nodiscard]] status set_log(const log_request&) override { return set_balancer({}); }
-  [[nodiscard]] std::string log_levels() const override { return "{}"; }
+  [[nodiscard]] health_state health() const override { return health_of(board(), facts_.self); }
+  [[nodiscard]] std::string cluster() const override { return cluster_page(facts_, board()); }
+  [[nodiscard]] std::string metrics() const override;
 
   [[nodiscard]] status_board::contents board() const;
+  [[nodiscard]] payload refusal() const;
 
   page_facts facts_;
   status failed_;

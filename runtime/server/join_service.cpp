@@ -79,7 +79,7 @@ void join_service::serve(const join_request& request, const responder& respond) 
   if (auto refusal = refusal_of(request)) {
     // Other actions are the caller's free text.
     if (is_needed_to_join(request))
-      backend_.access->record_outcome(audit_entry_of(request), error_code_of(*refusal));
+      backend_.data->access()->record_outcome(audit_entry_of(request), error_code_of(*refusal));
     return respond(join_response_of(std::move(*refusal)));
   }
   auto routed = routes_.find({request.method, request.target, request.body}, backend_, join_answer_timeout);
@@ -94,18 +94,18 @@ void join_service::add_node(const join_request& request, const http_call& call, 
   entry.principal = std::string{node_prefix} + call.reconfiguration->node.name;
   if (settings_.has_tls && request.principal != entry.principal) {
     const auto reason = request.principal + " may only add itself.";
-    backend_.access->record_outcome(audit_entry_of(request), "forbidden", reason);
+    backend_.data->access()->record_outcome(audit_entry_of(request), "forbidden", reason);
     return respond(join_response_of(error_answer(http_error::forbidden, reason)));
   }
   entry.outcome = "begun";
-  if (!backend_.access->record(entry))
+  if (!backend_.data->access()->record(entry))
     return respond(join_response_of(
         error_answer(http_error::audit_failed,
                      "The request could not be recorded in the node's audit log; not executed.")));
   const auto finish = [this, entry, respond, page = call.page](const reconfiguration_reply& reply) {
     auto answer =
         reply.code == errc::ok ? page->reconfigured(reply) : error_answer(reply.code, reply.message);
-    backend_.access->record_outcome(entry, error_code_of(answer));
+    backend_.data->access()->record_outcome(entry, error_code_of(answer));
     respond(join_response_of(std::move(answer)));
   };
   backend_.admin->reconfigure({*call.reconfiguration, call.request.timeout, principal{entry.principal}},

@@ -25,7 +25,7 @@ public:
   };
   using responder = std::function<void(join_response)>;
 
-  /// `backend` has an `admin` and an `access`, and stays usable until `stop`.
+  /// `backend` stays usable until `stop`.
   join_service(edge_backend backend, settings given);
 
   /// A `join_handler`. It drops the request if too many are waiting.

@@ -10,7 +10,6 @@
 #include "runtime/node/setup/pools_of_spec.hpp"
 #include "runtime/observe/console_feed.hpp"
 #include "runtime/observe/hexadecimal.hpp"
-#include "runtime/ports/http/http_backend.hpp"
 #include "runtime/ports/http/pages/custom_routes.hpp"
 #include "runtime/recovery/configured_http.hpp"
 #include "runtime/recovery/disk_shard_stores.hpp"
@@ -230,7 +229,10 @@ status running_node::assembly::start_parts() {
                       [this](const disk_measured& measured) { return host_->tell_measured(measured); }});
   http_ = std::make_unique<http_gateway>(
       endpoint(boot_.self.http_host, boot_.self.http_port), options,
-      http_backend(*data_, *admin_, *monitor_, spec.observe.console ? &console_file : nullptr));
+      edge_backend{.data = data_.get(),
+                   .admin = admin_.get(),
+                   .monitor = monitor_.get(),
+                   .console_file = spec.observe.console ? &console_file : nullptr});
   connect_ports();
   serve_joins();
   if (auto failed = start_servers())
@@ -289,7 +291,7 @@ void running_node::assembly::serve_joins() {
   if (boot_.client_tls || setup_.etcd)
     return;
   joins_ = std::make_shared<join_service>(
-      http_backend(*data_, *admin_, *monitor_, nullptr),
+      edge_backend{data_.get(), admin_.get(), monitor_.get()},
       join_service::settings{boot_.peer_tls != nullptr, is_restricted(boot_.spec, boot_.self),
                              std::bind_front(&failure_latch::guard, &failure_)});
   network_->serve_joins(std::bind_front(&join_service::submit, joins_));

@@ -37,6 +37,22 @@ void starting_ports::resume() {
   has_waiting_room_ = false;
 }
 
+health_state starting_ports::health() const {
+  return {false, refusal_while_starting(is_loading_), errc::not_founded};
+}
+
+status starting_ports::check_route(std::string_view path) const {
+  // Liveness probes pass, because a restart would only begin the start again.
+  if (path == "/livez")
+    return std::nullopt;
+  return failure{errc::not_founded, refusal_while_starting(is_loading_)};
+}
+
+// For the surveys of peers.
+std::string starting_ports::refusal_fields(std::string_view path) const {
+  return path == "/cluster" && is_loading_ ? R"("loading":true)" : "";
+}
+
 void starting_ports::open_http() try {
   if (http_ || has_waiting_room_ || !node_.http_port.is_open())
     return;
@@ -45,23 +61,7 @@ void starting_ports::open_http() try {
   options.turned_away_max = files_.turned_away;
   if (node_.client_tls)
     options.streams = node_.client_tls->streams_for_anybody([](const std::string&, const std::string&) {});
-  edge_backend backend;
-  // No route gets that far, but the gateway requires it.
-  backend.submit = [](const std::vector<client_request>&) {};
-  backend.health = [this] {
-    return health_state{false, refusal_while_starting(is_loading_), errc::not_founded};
-  };
-  // For the surveys of peers.
-  backend.refusal_fields = [this](std::string_view path) {
-    return path == "/cluster" && is_loading_ ? R"("loading":true)" : "";
-  };
-  backend.check_route = [this](std::string_view path) -> status {
-    // Liveness probes pass, because a restart would only begin the start again.
-    if (path == "/livez")
-      return std::nullopt;
-    return failure{errc::not_founded, refusal_while_starting(is_loading_)};
-  };
-  auto& server = http_.emplace(node_.http_port.address(), std::move(options), std::move(backend));
+  auto& server = http_.emplace(node_.http_port.address(), std::move(options), interfaces());
   if (server.bind(node_.http_port.share()) || server.start())
     http_.reset();
 } catch (const std::system_error&) {

@@ -2,6 +2,7 @@
 // Answers the clients of a node whose start takes a while.
 #pragma once
 
+#include "runtime/ports/gateway/unjoined_backend.hpp"
 #include "runtime/ports/http/http_gateway.hpp"
 #include "runtime/server/client_port.hpp"
 #include "runtime/storage/job_thread.hpp"
@@ -15,7 +16,7 @@ namespace quorate {
 /// Serves the client ports until the node's own servers do, so that clients get a retryable error instead of
 /// silence, and peers learn that the node is on its way. A quick start opens nothing: its clients wait in the sockets' queues.
 /// They tell nothing else, because the node does not know its users yet. Thread-safe.
-class starting_ports {
+class starting_ports : private unjoined_backend {
 public:
   static constexpr duration opened_after = std::chrono::seconds{1};
 
@@ -30,6 +31,12 @@ public:
   void resume();
 
 private:
+  /// No route gets that far.
+  void submit(std::vector<client_request>) override {}
+  [[nodiscard]] health_state health() const override;
+  [[nodiscard]] status check_route(std::string_view path) const override;
+  [[nodiscard]] std::string refusal_fields(std::string_view path) const override;
+
   // These need `mutex_`. A port that cannot be served stays silent, which does not fail the start.
   void open_http();
   void open_others();

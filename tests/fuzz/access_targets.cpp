@@ -35,11 +35,11 @@ void users_bytes(std::string_view bytes) {
 
 void authorization_bytes(std::string_view bytes) {
   const access_rules rules{true};
-  http_access access;
+  authenticator identities;
   request_fields fields;
   fields.authorization = bytes;
-  const auto found =
-      access.recognize(rules, fields, {{}, "10.0.0.1"}, true, time_point{std::chrono::hours{1}});
+  const auto found = identities.authenticate(rules, credentials_of(fields, {}), "10.0.0.1", true,
+                                             time_point{std::chrono::hours{1}});
   expect(found.who.name.empty(), "no bytes speak for anybody here");
   static_cast<void>(network_of(bytes));
 }

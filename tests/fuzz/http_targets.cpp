@@ -9,6 +9,7 @@
 #include "runtime/ports/http/pages/append_body.hpp"
 #include "runtime/ports/http/pages/pages.hpp"
 #include "tests/fuzz/target.hpp"
+#include "tests/runtime/edges/http/idle_backend.hpp"
 
 #include <array>
 #include <vector>
@@ -21,11 +22,8 @@ using namespace std::chrono_literals;
 
 constexpr std::size_t header_bytes_max = 1024;
 
-/// Says nothing of interest.
-const edge_backend backend{[](const std::vector<client_request>&) {},
-                           [] { return health_state{}; },
-                           [] { return std::string{"{}"}; },
-                           {}};
+idle_backend node;
+const edge_backend backend = node.interfaces();
 const http_routes routes{http_pages()};
 
 /// Everything that is read from `bytes` when it comes in pieces of this size, as text.

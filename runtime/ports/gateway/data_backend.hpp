@@ -44,6 +44,8 @@ public:
     return {};
   }
 
+  /// False while the node loads its data, or waits to bootstrap or join. It then runs no roles.
+  [[nodiscard]] virtual bool has_joined() const { return true; }
   [[nodiscard]] virtual health_state health() const = 0;
   /// Returns the cluster's feature level as far as this node knows; 0 before it has a cluster.
   [[nodiscard]] virtual std::uint32_t level() const = 0;
@@ -58,6 +60,8 @@ public:
 
   /// Fails if the cluster's state machine or feature level cannot serve the route with this path pattern.
   [[nodiscard]] virtual status check_route(std::string_view path) const = 0;
+  /// Returns further fields for the error of a route that `check_route` has refused; see `error_answer`.
+  [[nodiscard]] virtual std::string refusal_fields(std::string_view /*path*/) const { return {}; }
   /// The access control that all client ports share. Never null.
   [[nodiscard]] virtual std::shared_ptr<access_control> access() const = 0;
 };

@@ -23,13 +23,4 @@ reconfiguration_reply reconfiguration_reply::decode(cluster_wish::kind kind, err
   return out;
 }
 
-std::string reconfiguration_reply::encode() const {
-  if (code != errc::ok)
-    return message;
-  if (state.empty())
-    return looked_up ? looked_up->encode() : std::string{};
-  return state + (detail.empty() ? "" : " " + detail) + (id.empty() ? "" : "\t" + id) + "\n" +
-         epoch.SerializeAsString();
-}
-
 }  // namespace quorate

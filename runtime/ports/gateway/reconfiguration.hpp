@@ -35,8 +35,6 @@ struct reconfiguration_reply {
   /// Converts the replica's reply to a request of this kind. A body that cannot be parsed leaves `state` empty.
   [[nodiscard]] static reconfiguration_reply decode(cluster_wish::kind kind, errc code,
                                                     std::string_view body);
-  /// Returns the body that `decode` reads.
-  [[nodiscard]] std::string encode() const;
 };
 
 }  // namespace quorate

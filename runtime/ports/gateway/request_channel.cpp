@@ -355,10 +355,9 @@ void request_channel::record(const entry& ended, const client_reply& reply, std:
 
 bool request_channel::may_wait(const entry& refused) const {
   const auto& request = refused.request;
-  const auto is_repeatable = refused.reads()
-                                 ? settings_.repeats_reads
-                                 : settings_.queues_requests && request.line == 0 && !request.change &&
-                                       !request.for_pool && request.shards.keyspace.empty();
+  const auto is_repeatable = refused.reads() ? settings_.repeats_reads
+                                             : settings_.queues_requests && request.line == 0 &&
+                                                   !request.for_pool && request.shards.keyspace.empty();
   return is_repeatable && !stopping_ && thread_.now() < refused.deadline && !refused.origin->is_gone();
 }
 

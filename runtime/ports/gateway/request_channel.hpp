@@ -81,10 +81,6 @@ public:
 
   /// Counts the bytes of a request that is still arriving; nothing if they exceed the user's share.
   [[nodiscard]] std::optional<fair_share::ticket> reserve(std::string_view user, std::size_t bytes);
-  /// Counts such bytes whatever the limit says.
-  [[nodiscard]] fair_share::ticket count(std::string_view user, std::size_t bytes) {
-    return bytes_.add(user, bytes);
-  }
   /// Counts a response against the node's budget for answers; nothing if it does not fit.
   [[nodiscard]] std::optional<answer_lease> lease(std::size_t bytes) const;
   /// Runs `work` on another thread and then `done` on this one; both are destroyed here. Returns false if too

@@ -4,9 +4,9 @@
 #include "actors/ensure.hpp"
 #include "runtime/base/sockets/refusals.hpp"
 #include "runtime/ports/http/cross_origin.hpp"
-#include "runtime/ports/http/http_backend.hpp"
 #include "runtime/ports/http/http_loop.hpp"
 #include "runtime/ports/http/http_security_headers.hpp"
+#include "runtime/ports/http/outdated_level.hpp"
 
 #include <linux/sockios.h>
 #include <sys/ioctl.h>
@@ -314,7 +314,7 @@ void http_connection::take_request(duration read) {
   ask(false);
 }
 
-/// What the last request wants. `sure`: see http_access::recognize.
+/// What the last request wants. `sure`: see `current` of authenticator::authenticate.
 void http_connection::ask(bool sure) {
   sure_ = sure;
   auto parsed = loop_.parse(
@@ -362,7 +362,7 @@ void http_connection::ask_for(http_call call) {
       call.request.line = line_ != 0 ? line_ : line_ = loop_.new_line();
     if (call.request.timeout > duration{0})
       slots_.back().due = clock::now() + call.request.timeout;
-    at_once = loop_.dispatch(shared_from_this(), number, std::move(call));
+    loop_.dispatch(shared_from_this(), number, std::move(call));
   }
   if (at_once)
     answer(number, std::move(*at_once));

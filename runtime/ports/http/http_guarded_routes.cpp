@@ -15,13 +15,6 @@ namespace quorate {
 
 namespace {
 
-std::shared_ptr<access_control> access_control_of(const edge_backend& backend) {
-  if (backend.access)
-    return backend.access;
-  return std::make_shared<access_control>(access_control_setup{backend.rules, backend.needs, backend.audit,
-                                                               backend.audit_writes, backend.audit_reads});
-}
-
 void add_needs(stream_wish& stream) {
   auto need = stream.key ? access_need::key(access_verb::read, *stream.key)
                          : access_need{access_verb::read, 0, stream.prefix, end_of_prefix(stream.prefix)};
@@ -86,7 +79,7 @@ guarded_routes::update_keyspaces update_for(look_up_keyspaces lookup, const clie
 }  // namespace
 
 guarded_routes::guarded_routes(const http_options& options, const edge_backend& backend)
-    : options_(options), backend_(backend), routes_(options.pages), control_(access_control_of(backend)) {}
+    : options_(options), backend_(backend), routes_(options.pages), control_(backend.data->access()) {}
 
 bool guarded_routes::admit(request_guard& guard, const http_page& page, const http_request& request,
                            std::string_view address) const {
@@ -155,7 +148,7 @@ guarded_routes::resolution guarded_routes::resolve(http_request& request, std::s
             page};
   // A node with an empty disk does not know the scraper's user. This reveals only what /readyz tells anybody.
   if (guard.denied().reason == denial_reason::rules_outdated && page != nullptr && page->path == "/metrics" &&
-      backend_.health && !backend_.health().ok)
+      !backend_.data->health().ok)
     return {http_answer{.body = "# TYPE quorate_ready gauge\nquorate_ready 0\n",
                         .type = "text/plain; version=0.0.4"},
             page};

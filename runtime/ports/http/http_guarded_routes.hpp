@@ -43,7 +43,6 @@ public:
   /// The response of `reject`.
   [[nodiscard]] static http_answer response_to(const verify_password& pending, const denial& why);
 
-  [[nodiscard]] const std::shared_ptr<access_control>& shared_control() const { return control_; }
   [[nodiscard]] access_control& control() const { return *control_; }
 
 private:

@@ -46,6 +46,13 @@ std::string name_of(const http_page& page, std::span<const http_page> all) {
          (std::ranges::any_of(all, takes_name) ? " (built-in)" : "");
 }
 
+channel_backend channel_backend_of(const edge_backend& node) {
+  return {std::bind_front(&data_backend::submit, node.data), node.data->access(),
+          std::bind_front(&data_backend::subscribe, node.data),
+          std::bind_front(&data_backend::credit, node.data),
+          std::bind_front(&monitor_backend::report, node.monitor)};
+}
+
 channel_settings channel_settings_of(const http_options& options) {
   return {.edge = options.edge,
           .limits = {options.requests_in_flight_max, options.request_bytes_max},
@@ -60,10 +67,8 @@ channel_settings channel_settings_of(const http_options& options) {
 
 http_loop::http_loop(http_options options, edge_backend backend)
     : options_(completed(std::move(options))), backend_(std::move(backend)), routes_(options_, backend_),
-      roster_(options_.connections_max), channel_(channel_settings_of(options_),
-                                                  {backend_.submit, routes_.shared_control(),
-                                                   backend_.subscribe, backend_.credit, backend_.report},
-                                                  thread_of_channel()) {
+      roster_(options_.connections_max),
+      channel_(channel_settings_of(options_), channel_backend_of(backend_), thread_of_channel()) {
   date_.refresh();
 }
 
@@ -199,8 +204,8 @@ void http_loop::on_accepted(socket_error error, tcp::socket socket) {
   if (draining() || error == asio::error::operation_aborted)
     return;
   if (error && error != asio::error::connection_aborted) {
-    if (!accepting_failed_ && backend_.warn)
-      backend_.warn("HTTP connections cannot be accepted: " + error.message() + ".");
+    if (!accepting_failed_)
+      backend_.monitor->warn("HTTP connections cannot be accepted: " + error.message() + ".");
     accepting_failed_ = true;
     return accept_after(accept_again_after);
   }
@@ -250,7 +255,7 @@ void http_loop::take_connection(tcp::socket socket, bool full) {
 }
 
 std::string http_loop::pass_trace_on(const trace_context& trace, client_request& request) {
-  if ((!request.for_pool && request.kind != request_kind::write) || backend_.data == nullptr ||
+  if ((!request.for_pool && request.kind != request_kind::write) ||
       backend_.data->level() < envelope_options_level ||
       request.key.size() + request.body.size() + trace_link::bytes > limits::command_bytes_max)
     return {};
@@ -271,10 +276,10 @@ void http_loop::report(const http_page* page, request_report what, http_answer& 
 void http_loop::note_lag(http_connection::clock::time_point now) {
   lag_.add(now - next_tick_);
   constexpr std::chrono::seconds sample_every{1};
-  if (!backend_.sample || now - sampled_ < sample_every)
+  if (now - sampled_ < sample_every)
     return;
   sampled_ = now;
-  backend_.sample(traffic(true));
+  backend_.monitor->sample(traffic(true));
 }
 
 http_traffic http_loop::traffic(bool sample) {
@@ -330,11 +335,7 @@ void http_loop::flush_channel() {
 
 void http_loop::reconfigure(std::shared_ptr<http_connection> from, std::uint64_t slot, http_call call) {
   const auto reply = std::make_shared<reconfiguration_reply>();
-  call.answer = [this, reply, page = call.page, own = std::move(call.answer)](std::string_view) {
-    if (page->reconfigured != nullptr)
-      return page->reconfigured(*reply);
-    return own ? own(reply->encode()) : page->answer(reply->encode(), options_.node);
-  };
+  call.answer = [reply, page = call.page](std::string_view) { return page->reconfigured(*reply); };
   const auto send = [this, reply, wish = call.reconfiguration](const client_request& request) {
     backend_.admin->reconfigure({*wish, request.timeout, request.who},
                                 [this, reply, id = request.id](reconfiguration_reply result) {
@@ -346,18 +347,7 @@ void http_loop::reconfigure(std::shared_ptr<http_connection> from, std::uint64_t
   channel_.submit(std::move(call.request), std::move(origin), {.audited = call.audited, .send = send});
 }
 
-std::optional<http_answer> http_loop::dispatch(std::shared_ptr<http_connection> from, std::uint64_t slot,
-                                               http_call call) {
-  // A table that a program has filled itself gets a reconfiguration through `submit`, and has no keyspaces.
-  if (backend_.admin == nullptr && !call.slow) {
-    if (call.keyspace)
-      return audited(call.audited, error_answer(http_error::not_implemented,
-                                                "This node does not support reconfiguration."));
-    if (const auto wish = std::exchange(call.reconfiguration, nullptr); wish && call.page->reconfigured)
-      call.answer = [respond = call.page->reconfigured, kind = wish->what](std::string_view body) {
-        return respond(reconfiguration_reply::decode(kind, errc::ok, body));
-      };
-  }
+void http_loop::dispatch(std::shared_ptr<http_connection> from, std::uint64_t slot, http_call call) {
   if (call.slow) {
     do_beside(from, slot, std::move(call));
   } else if (call.reconfiguration) {
@@ -374,20 +364,6 @@ std::optional<http_answer> http_loop::dispatch(std::shared_ptr<http_connection> 
     channel_.submit(std::move(call.request), std::move(origin), std::move(how));
   }
   publish_counts();
-  return std::nullopt;
-}
-
-void http_loop::count_request_bytes(std::size_t before, std::size_t now) {
-  const auto bytes = unattributed_bytes_.amount() + now - before;
-  unattributed_bytes_ = channel_.count({}, bytes);
-}
-
-std::optional<http_answer> http_loop::refuse_body() {
-  if (channel_.bytes() <= options_.request_bytes_max)
-    return std::nullopt;
-  channel_.count_refused();
-  publish_counts();
-  return error_answer(http_error::overloaded, request_channel::too_many_bytes);
 }
 
 void http_loop::touch(std::shared_ptr<http_connection> connection) {

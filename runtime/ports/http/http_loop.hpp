@@ -82,9 +82,7 @@ public:
   /// `sure`: the node has caught up since the request arrived.
   [[nodiscard]] parsed_request parse(const std::shared_ptr<http_connection>& from, http_request request,
                                      std::string_view certificate, bool sure);
-  /// Hands on a request, or returns the answer where it is not let in.
-  [[nodiscard]] std::optional<http_answer> dispatch(std::shared_ptr<http_connection> from, std::uint64_t slot,
-                                                    http_call call);
+  void dispatch(std::shared_ptr<http_connection> from, std::uint64_t slot, http_call call);
   /// Begins an event stream, or returns the answer where there cannot be one more.
   [[nodiscard]] std::optional<http_answer> open_stream(const std::shared_ptr<http_connection>& from,
                                                        std::uint64_t slot, http_call call);
@@ -122,10 +120,6 @@ public:
   /// For the writes of one connection that are to be executed in order: see client_request.
   [[nodiscard]] std::uint64_t new_line() { return request_token(options_.edge, ++last_line_).value + 1; }
   void count_request() { requests_.fetch_add(1, std::memory_order_relaxed); }
-  /// Counts bytes of requests that belong to no user. Connections use request_channel::reserve.
-  void count_request_bytes(std::size_t before, std::size_t now);
-  /// The answer to a request whose body is still coming in, where bodies have more than they may.
-  [[nodiscard]] std::optional<http_answer> refuse_body();
   /// The Date of an answer that is sent now.
   [[nodiscard]] std::string_view date() const { return date_.text(); }
 
@@ -204,7 +198,6 @@ private:
   std::vector<std::shared_ptr<http_connection>> touched_;
   bool flush_requested_ = false;
   bool trim_requested_ = false;
-  fair_share::ticket unattributed_bytes_;
   /// The request that `parse` is about to get again, as another thread has resolved it.
   std::optional<std::pair<guarded_routes::resolution, principal>> converted_;
   time_point anonymous_until_{};  ///< when the requests without credentials so far are paid for

@@ -168,19 +168,16 @@ void http_loop::do_beside(const std::shared_ptr<http_connection>& from, std::uin
         routes_.control().record_outcome(*what->audited, "connection_closed");
       return;
     }
-    std::optional<http_answer> known;
     if (auto* own = std::get_if<own_request>(made.get())) {
       if (!what->slow->guesses_for.empty())
         routes_.control().identities().attempt_succeeded(what->slow->guesses_for,
                                                          network_of(from->address()));
       adopt(*what, std::move(*own));
       what->slow.reset();
-      known = dispatch(from, slot, std::move(*what));
+      dispatch(from, slot, std::move(*what));
     } else {
-      known = audited(what->audited, std::get<http_answer>(std::move(*made)));
+      from->answer(slot, audited(what->audited, std::get<http_answer>(std::move(*made))));
     }
-    if (known)
-      from->answer(slot, std::move(*known));
     touch(from);
   };
   if (!channel_.run_aside([what, made] { *made = what->slow->work(); }, go_on))

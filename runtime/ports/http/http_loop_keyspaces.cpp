@@ -9,7 +9,7 @@ namespace quorate {
 
 std::optional<errc> http_loop::update_keyspaces(guarded_routes::update_keyspaces how,
                                                 std::function<void(errc)> done) {
-  if (backend_.data == nullptr)
+  if (!backend_.data->has_joined())
     return errc::not_founded;
   client_request barrier;
   barrier.kind = request_kind::read;

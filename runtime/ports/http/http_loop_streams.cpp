@@ -40,8 +40,6 @@ http_answer failed_wait(const stream_wait& wanted, std::string_view why, errc co
 
 std::optional<http_answer> http_loop::open_stream(const std::shared_ptr<http_connection>& from,
                                                   std::uint64_t slot, http_call call) {
-  if (!backend_.subscribe || !backend_.credit)
-    return error_answer(http_error::not_implemented, "This node does not support event streams.");
   const auto& wanted = *call.stream;
   auto request = subscription_to(wanted, call.request.who);
   request.fresh = true;
@@ -121,7 +119,7 @@ void http_loop::open_wait(waiting wait, const principal& who, std::string_view r
     return;
   wait.deadline = wait.connection->begin_wait(wait.slot);
   std::optional<token> id;
-  if (auto& stream = wait.wanted->stream; backend_.subscribe && wait.wanted->begin(result, stream))
+  if (auto& stream = wait.wanted->stream; wait.wanted->begin(result, stream))
     id = channel_.streams().open(subscription_to(stream, who),
                                  [this](const feed_part& part) { pass_to_wait(part); });
   if (id) {

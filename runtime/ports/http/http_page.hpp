@@ -148,7 +148,7 @@ struct http_page {
   /// where it is not known how. Null where nothing is shown.
   payload (*again)(const payload& command, const payload& answer, const edge_backend& node) = nullptr;
   page_right right = page_right::content;
-  /// Makes the response to a successful reconfiguration. If null, `answer` gets the encoded reply.
+  /// Makes the response to a successful reconfiguration. Needed if `handle` returns a `cluster_wish`.
   http_answer (*reconfigured)(const reconfiguration_reply& reply) = nullptr;
   std::chrono::milliseconds timeout_max = std::chrono::seconds{60};  ///< of the parameter "timeout_ms"
   std::optional<std::chrono::milliseconds> timeout_default = {};     ///< unset: that of the cluster

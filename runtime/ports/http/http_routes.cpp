@@ -104,10 +104,10 @@ std::variant<http_call, http_answer> call(const http_page& page, const page_requ
                                           const edge_backend& backend, std::chrono::milliseconds timeout) {
   // What a built-in route needs says nothing about a custom one with the same path.
   const auto path = page.is_custom ? std::string_view{} : page.path;
-  if (const auto unsupported = backend.check_route ? backend.check_route(path) : std::nullopt)
+  if (const auto unsupported = backend.data->check_route(path))
     return error_answer(unsupported->code == errc::not_founded ? http_error::not_founded
                                                                : http_error::not_spoken,
-                        unsupported->message, backend.refusal_fields ? backend.refusal_fields(path) : "");
+                        unsupported->message, backend.data->refusal_fields(path));
   auto read = read_patience(page, asked.query, timeout);
   if (auto* fault = std::get_if<http_answer>(&read))
     return std::move(*fault);
@@ -129,6 +129,7 @@ std::variant<http_call, http_answer> call(const http_page& page, const page_requ
   } else if (auto* slow = std::get_if<slow_page>(&result)) {
     out.slow = std::move(*slow);
   } else if (auto* change = std::get_if<cluster_wish>(&result)) {
+    ENSURE(page.reconfigured != nullptr, "a page asks for a reconfiguration, but has no response to it");
     out.reconfiguration = std::make_shared<const cluster_wish>(std::move(*change));
   } else if (auto* admin = std::get_if<keyspace_change>(&result)) {
     out.keyspace = std::make_shared<const keyspace_change>(std::move(*admin));
@@ -138,11 +139,6 @@ std::variant<http_call, http_answer> call(const http_page& page, const page_requ
     ENSURE(page.kind != page_class::at_once, "a page that is answered at once has no answer");
     out.request = std::get<client_request>(std::move(result));
   }
-  // Handlers and backends written for earlier releases have a reconfiguration in the request.
-  if (out.request.change)
-    out.reconfiguration = out.request.change;
-  else if (out.reconfiguration)
-    out.request.change = out.reconfiguration;
   const auto& how = std::get<patience>(read);
   out.request.timeout = how.timeout;
   out.request.wait = how.wait;
@@ -313,7 +309,7 @@ std::variant<http_call, http_answer> http_routes::find(const http_request& reque
 
 const edge_backend& backend_of_keyspace(std::string_view machine) {
   static const edge_backend single{};
-  static const edge_backend several{.submit = {}, .health = {}, .cluster = {}, .warn = {}, .services = true};
+  static const edge_backend several{.services = true};
   return is_services_machine(machine) ? several : single;
 }
 

@@ -3,6 +3,7 @@
 #include "runtime/embed/local_cluster.hpp"
 #include "runtime/ports/http/http_gateway.hpp"
 #include "runtime/ports/http/pages/pages.hpp"
+#include "tests/runtime/edges/http/idle_backend.hpp"
 #include "tests/runtime/edges/http/page_client.hpp"
 #include "tests/runtime/node/lone_node.hpp"
 
@@ -22,7 +23,7 @@ namespace two_gateways_test {
 namespace {
 
 /// One node that is a cluster of its own, and its HTTP gateways.
-class node_with_gateways {
+class node_with_gateways : private idle_backend {
 public:
   explicit node_with_gateways(std::initializer_list<edge_id> edges) {
     quorate::initialize();
@@ -34,14 +35,7 @@ public:
       http_options options;
       options.edge = edge;
       options.pages = http_pages();
-      gateways_.push_back(std::make_unique<http_gateway>(
-          "127.0.0.1:0", options,
-          edge_backend{[this](std::vector<client_request> requests) { host_->submit(std::move(requests)); },
-                       [] {
-                         return health_state{true, {}};
-                       },
-                       [] { return std::string{"{}"}; },
-                       {}}));
+      gateways_.push_back(std::make_unique<http_gateway>("127.0.0.1:0", options, interfaces()));
       h.replies.add(edge, [gateway = gateways_.back().get()](std::vector<client_reply> replies) {
         gateway->answer(std::move(replies));
       });
@@ -50,7 +44,7 @@ public:
     for (const auto& gateway : gateways_)
       REQUIRE_FALSE(gateway->start());
   }
-  ~node_with_gateways() {
+  ~node_with_gateways() override {
     for (const auto& gateway : gateways_)
       gateway->stop();
     host_->stop();
@@ -61,6 +55,8 @@ public:
   }
 
 private:
+  void submit(std::vector<client_request> requests) override { host_->submit(std::move(requests)); }
+
   caf::actor_system_config config_;
   std::unique_ptr<caf::actor_system> system_;
   std::vector<std::unique_ptr<http_gateway>> gateways_;

@@ -7,6 +7,7 @@
 #include "runtime/framework/replicated/actor_request.hpp"
 #include "runtime/members/feature_level.hpp"
 #include "runtime/messages/stored_texts.hpp"
+#include "runtime/ports/auth/access_control.hpp"
 #include "runtime/ports/auth/access_requests.hpp"
 #include "runtime/ports/http/http_access.hpp"
 #include "runtime/ports/http/http_options.hpp"
@@ -298,11 +299,11 @@ http_answer access_done(std::string_view, std::string_view) {
 }
 
 page_result get_me(const page_request& asked, const edge_backend& node) {
-  const auto rules = node.rules ? node.rules() : nullptr;
+  const auto access = node.data->access();
+  const auto rules = access->rules();
   ordered_json out{
       {"status", "success"}, {"principal", asked.who.name}, {"judged", rules && rules->judged()}};
-  if (node.access && (node.access->setup().handshake_needs_certificate ||
-                      node.access->requires_certificate(rules && rules->judged())))
+  if (access->setup().handshake_needs_certificate || access->requires_certificate(rules && rules->judged()))
     out["certificate_required"] = true;
   if (asked.who.token != 0)
     out["token"] = asked.who.token;
@@ -436,7 +437,8 @@ page_result put_role(const page_request& asked, const edge_backend& node) {
           }))
     return std::move(*found);
   // This must not reach the log earlier: older replicas would take it for a grant outside keyspaces.
-  if (has_keyspace_grant(role.role()) && node.data != nullptr && node.data->level() < keyspace_grants_level)
+  if (has_keyspace_grant(role.role()) && node.data->has_joined() &&
+      node.data->level() < keyspace_grants_level)
     return error_answer(
         node.data->level() == 0 ? errc::not_founded : errc::not_spoken,
         node.data->level() == 0 ? "" : level_required("A grant for a keyspace", keyspace_grants_level));
@@ -450,7 +452,7 @@ page_result delete_role(const page_request& asked, const edge_backend&) {
 }
 
 token_clock calendar_of(const edge_backend& node) {
-  return node.access ? node.access->setup().clock : token_clock{};
+  return node.data->access()->setup().clock;
 }
 
 http_answer tokens_answer(std::string_view body, std::string_view) {
@@ -488,7 +490,7 @@ page_result post_token(const page_request& asked, const edge_backend& node) {
   if (token.user().empty())
     return error_answer(http_error::missing_field, "The field \"user\" is missing.");
   // The default lifetime shrinks to what the caller may have; an explicit one that is longer is rejected.
-  const auto rules = node.rules && !seconds ? node.rules() : nullptr;
+  const auto rules = seconds ? nullptr : node.data->access()->rules();
   const auto limit = rules ? rules->token_expiry_limit(asked.who) : std::nullopt;
   return token_request(issue_token(std::move(token), seconds.value_or(30 * day_seconds),
                                    limit.value_or(UINT64_MAX), false, calendar_of(node)));
@@ -523,9 +525,9 @@ page_result post_login(const page_request& asked, const edge_backend& node) {
     return error_answer(http_error::missing_field, std::string{"The field \""} +
                                                        (user.empty() ? "user" : "password") +
                                                        "\" is missing.");
-  if (!node.rules || !node.rules())
+  if (!node.data->access()->rules())
     return error_answer(errc::not_founded, {});
-  auto issued = node.access ? node.access->issue_login(user) : token_renewer{}.issue_login(user);
+  auto issued = node.data->access()->issue_login(user);
   return slow_page{{}, user, password, token_request(std::move(issued))};
 }
 

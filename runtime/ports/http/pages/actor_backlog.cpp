@@ -218,7 +218,7 @@ page_result change_group(const edge_backend& node, Repair::Action action) {
 }  // namespace
 
 std::optional<http_answer> refuse_without_effects(const edge_backend& node, const std::string* actor) {
-  const auto* machine = node.data == nullptr ? nullptr : node.data->hosted_machine();
+  const auto* machine = node.data->hosted_machine();
   if (machine == nullptr)
     return error_answer(http_error::no_quorum, "This node is not ready; try another node.");
   // Another machine might take the request for one of its own.
@@ -234,7 +234,7 @@ std::optional<http_answer> refuse_without_effects(const edge_backend& node, cons
 
 std::optional<http_answer> refuse_below_level(const edge_backend& node, std::uint32_t level,
                                               const std::string& feature) {
-  if (node.data == nullptr || node.data->level() == 0 || node.data->level() >= level)
+  if (node.data->level() == 0 || node.data->level() >= level)
     return refuse_without_effects(node, nullptr);
   return error_answer(http_error::not_spoken, feature + " needs feature level " + std::to_string(level) +
                                                   "; upgrade all nodes and raise the level.");
@@ -282,7 +282,7 @@ page_result trim_actor_events(const page_request& asked, const edge_backend& nod
 }
 
 page_result get_actor_status(const page_request&, const edge_backend& node) {
-  if (node.monitor == nullptr)
+  if (!node.data->has_joined())
     return error_answer(http_error::not_found, "This endpoint is not available on this node.");
   auto page = node.monitor->actor_status();
   if (page.empty())

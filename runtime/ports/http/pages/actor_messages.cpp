@@ -79,9 +79,9 @@ std::string json_error_text(std::string_view error) {
 }
 
 std::optional<http_answer> refusal_before_joining(const edge_backend& node) {
-  if (node.data != nullptr || !node.health)
+  if (node.data->has_joined())
     return std::nullopt;
-  const auto health = node.health();
+  const auto health = node.data->health();
   return health.ok ? std::nullopt : std::optional{error_answer(health.why, health.reason)};
 }
 

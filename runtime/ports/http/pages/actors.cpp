@@ -13,7 +13,7 @@
 namespace quorate::pages {
 
 std::span<const replicated_actor> hosted_actors(const edge_backend& node) {
-  const auto* machine = node.data == nullptr ? nullptr : node.data->hosted_machine();
+  const auto* machine = node.data->hosted_machine();
   return machine == nullptr ? std::span<const replicated_actor>{} : actors_of(*machine);
 }
 

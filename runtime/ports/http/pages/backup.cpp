@@ -11,19 +11,15 @@ namespace {
 
 http_answer stream_backup(const edge_backend& backend, bool current) {
   // A cluster that is restored from a diverged state would keep the damage.
-  if (const auto health = backend.health(); !health.ok && health.why == errc::state_differs)
+  if (const auto health = backend.data->health(); !health.ok && health.why == errc::state_differs)
     return error_answer(health.why, health.reason);
   http_answer answer;
   answer.type = "application/octet-stream";
-  if (backend.backup) {
-    wire::SnapshotHead head;
-    head.set_current(current);
-    answer.pieces = backend.backup(head);
-    answer.fields.add("X-Quorate-Index", std::to_string(head.next()));
-    answer.fields.add("X-Quorate-Revision", std::to_string(head.revision()));
-  } else if (backend.snapshot) {
-    answer.pieces = backend.snapshot();
-  }
+  wire::SnapshotHead head;
+  head.set_current(current);
+  answer.pieces = backend.admin->backup(head);
+  answer.fields.add("X-Quorate-Index", std::to_string(head.next()));
+  answer.fields.add("X-Quorate-Revision", std::to_string(head.revision()));
   if (!answer.pieces)
     return error_answer(errc::not_founded,
                         "This node has not joined a cluster yet, or its disk does not respond.");
@@ -40,7 +36,7 @@ page_result get_snapshot(const page_request& asked, const edge_backend& backend)
     return std::move(*wrong);
   if (barrier.kind == request_kind::read_local)
     return stream_backup(backend, false);
-  if (const auto health = backend.health();
+  if (const auto health = backend.data->health();
       !health.ok && health.why == errc::no_quorum && !health.provisional)
     return error_answer(health.why,
                         "A current backup is not possible: " + health.reason +

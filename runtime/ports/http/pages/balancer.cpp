@@ -15,10 +15,8 @@ page_result put_balancer(const page_request& asked, const edge_backend& backend)
   if (const auto* fault = std::get_if<append_fault>(&read))
     return error_answer(bad_body_error(fault->code), fault->message);
   auto& chosen = std::get<balancers::chosen_policy>(read);
-  if (!backend.balance)
-    return error_answer(errc::not_founded, "This node has no balancer.");
   const auto name = chosen.name;
-  if (const auto failed = backend.balance(std::move(chosen)))
+  if (const auto failed = backend.admin->set_balancer(std::move(chosen)))
     return error_answer(http_error_of(failed->code), failed->message);
   http_answer answer;
   answer.body = R"({"status":"success","policy":)";

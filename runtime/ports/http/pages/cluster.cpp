@@ -9,11 +9,11 @@
 namespace quorate::pages {
 
 page_result get_cluster(const page_request&, const edge_backend& backend) {
-  return http_answer{.body = backend.cluster()};
+  return http_answer{.body = backend.monitor->cluster()};
 }
 
 page_result get_peers(const page_request&, const edge_backend& backend) {
-  auto cluster = nlohmann::json::parse(backend.cluster());
+  auto cluster = nlohmann::json::parse(backend.monitor->cluster());
   return http_answer{.body = nlohmann::json{{"name", cluster["name"]}, {"peers", cluster["peers"]}}.dump()};
 }
 

@@ -11,7 +11,7 @@ namespace quorate::pages {
 namespace {
 
 cut_backend* cuts_of(const edge_backend& node) {
-  return node.admin != nullptr ? node.admin->consistent_cuts() : nullptr;
+  return node.admin->consistent_cuts();
 }
 
 http_answer without_cuts() {

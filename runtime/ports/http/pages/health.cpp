@@ -14,19 +14,6 @@ namespace quorate::pages {
 
 namespace {
 
-/// What has to be well; without a list, the one thing that is known.
-std::vector<health_check> checks_of(const edge_backend& node, bool alive) {
-  if (node.checks)
-    return node.checks(alive);
-  if (alive)
-    return {};
-  const auto health = node.health();
-  if (health.ok)
-    return {{"cluster"}};
-  return {
-      {"cluster", health.reason.empty() ? std::string{sentence_of(health.why)} : health.reason, health.why}};
-}
-
 http_error error_of(const health_check& bad, bool alive) {
   return alive                            ? http_error::stuck
          : bad.why == errc::disk_full     ? http_error::unready
@@ -51,7 +38,7 @@ void append_checks(std::string& body, const std::vector<health_check>& all) {
 }
 
 /// With `?shards=rollout`, a fault that most nodes share is only a warning. With `?shards=restored`, the shards' warning is a
-/// fault. These are values and not parameters because earlier versions then apply the plain `?shards`.
+/// fault.
 void apply_probe_mode(std::string_view mode, health_check& check) {
   if (mode == "rollout" && check.shared) {
     check.warning = std::exchange(check.fault, {});
@@ -77,8 +64,8 @@ http_answer health_answer(const page_request& asked, const edge_backend& node, b
     const auto* value = asked.query.find(name);
     return value != nullptr && spelling::parse_flag(*value).value_or(true);
   };
-  auto all = checks_of(node, alive);
-  if (!alive && node.monitor != nullptr && is_set("shards")) {
+  auto all = node.monitor->checks(alive);
+  if (!alive && node.data->has_joined() && is_set("shards")) {
     all.push_back(node.monitor->shard_check());
     if (auto pools = node.monitor->pool_check())
       all.push_back(std::move(*pools));

@@ -19,7 +19,7 @@ namespace {
 using slow_result = std::variant<own_request, http_answer>;
 
 shard_backups* backups_of(const edge_backend& node) {
-  return node.admin != nullptr ? node.admin->backups() : nullptr;
+  return node.admin->backups();
 }
 
 http_answer without_shard_backups() {

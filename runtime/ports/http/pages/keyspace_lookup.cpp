@@ -37,7 +37,7 @@ http_answer moved_answer(const shard_view* view) {
 }
 
 std::variant<found_keyspace, page_result> find_keyspace(const page_request& asked, const edge_backend& node) {
-  auto view = node.data != nullptr ? node.data->shards() : nullptr;
+  auto view = node.data->shards();
   const auto* entry = view ? view->map->find(asked.keyspace) : nullptr;
   if (entry != nullptr && (!entry->settings.dropping() || asked.keyspace_lookup))
     return found_keyspace{std::move(view), entry};

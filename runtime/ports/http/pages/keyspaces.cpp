@@ -159,7 +159,7 @@ http_answer view_response(const page_request& asked, const nlohmann::ordered_jso
 }
 
 shared_view view_of(const edge_backend& node) {
-  return node.data != nullptr ? node.data->shards() : nullptr;
+  return node.data->shards();
 }
 
 /// Returns what the handler must return before it may use the view: an error or a lookup.

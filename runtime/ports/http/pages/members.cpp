@@ -105,7 +105,7 @@ page_result get_welcome(const page_request& asked, const edge_backend& backend) 
   const auto* disk = asked.query.find("disk");
   if (disk == nullptr || read_node_body(R"({"name":"-","disk":)" + nlohmann::json(*disk).dump() + "}", node))
     return error_answer(http_error::bad_parameter, "The parameter \"disk\" must be a hexadecimal number.");
-  const auto found = backend.welcome ? backend.welcome(node.disk) : std::nullopt;
+  const auto found = backend.admin->welcome(node.disk);
   if (!found)
     return error_answer(http_error::not_following,
                         "No node of this cluster has this disk ID: add the node first.");
@@ -138,10 +138,6 @@ http_answer change_status_answer(const reconfiguration_reply& reply) {
   if (!change->message.empty())
     out["message"] = change->message;
   return {.body = out.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace)};
-}
-
-http_answer change_answer(std::string_view body, std::string_view) {
-  return reconfiguration_answer(reconfiguration_reply::decode(cluster_wish::kind::add, errc::ok, body));
 }
 
 http_answer reconfiguration_answer(const reconfiguration_reply& reply) {

@@ -15,13 +15,11 @@ http_answer nothing_there() {
 }  // namespace
 
 page_result get_metrics(const page_request&, const edge_backend& node) {
-  if (!node.metrics)
-    return nothing_there();
-  return http_answer{.body = node.metrics(), .type = "text/plain; version=0.0.4"};
+  return http_answer{.body = node.monitor->metrics(), .type = "text/plain; version=0.0.4"};
 }
 
 page_result get_root(const page_request&, const edge_backend& node) {
-  if (!node.file)
+  if (node.console_file == nullptr)
     return error_answer(
         http_error::not_found,
         "Unknown endpoint \"/\": this node serves no console; try /cluster or /openapi.json.");
@@ -34,7 +32,7 @@ page_result get_root(const page_request&, const edge_backend& node) {
 }
 
 page_result get_console_file(const page_request& asked, const edge_backend& node) {
-  const auto file = node.file ? node.file(asked.name) : std::nullopt;
+  const auto file = node.console_file != nullptr ? node.console_file(asked.name) : std::nullopt;
   if (!file)
     return error_answer(http_error::not_found, "The console has no such file.");
   http_answer out{.body = std::string{file->bytes}, .type = file->type};
@@ -50,16 +48,16 @@ page_result get_console_file(const page_request& asked, const edge_backend& node
 }
 
 page_result get_console_state(const page_request& asked, const edge_backend& node) {
-  if (!node.console)
+  if (node.console_file == nullptr)
     return nothing_there();
   std::uint64_t since = 0;
   if (auto wrong = asked.query.read("since", 0, UINT64_MAX, since))
     return bad_parameter(*wrong);
-  return http_answer{.body = node.console(since)};
+  return http_answer{.body = node.monitor->console(since)};
 }
 
 page_result get_trace(const page_request& asked, const edge_backend& node) {
-  auto found = node.trace ? node.trace(std::string{asked.name}) : std::nullopt;
+  auto found = node.monitor->trace(std::string{asked.name});
   if (!found)
     return error_answer(
         http_error::not_found,
@@ -68,11 +66,11 @@ page_result get_trace(const page_request& asked, const edge_backend& node) {
 }
 
 page_result get_log_level(const page_request&, const edge_backend& node) {
-  return node.log_levels ? http_answer{.body = node.log_levels()} : nothing_there();
+  return node.data->has_joined() ? http_answer{.body = node.admin->log_levels()} : nothing_there();
 }
 
 page_result put_log_level(const page_request& asked, const edge_backend& node) {
-  if (!node.set_log)
+  if (!node.data->has_joined())
     return nothing_there();
   constexpr std::string_view example = R"({"level":"debug","area":"transport","for_s":600})";
   const auto given = parse_json_body(asked.body);
@@ -99,9 +97,9 @@ page_result put_log_level(const page_request& asked, const edge_backend& node) {
   }
   if (wanted.level.empty())
     return error_answer(http_error::missing_field, "The field \"level\" is missing.");
-  if (const auto wrong = node.set_log(wanted))
+  if (const auto wrong = node.admin->set_log(wanted))
     return error_answer(http_error::wrong_field, wrong->message);
-  return http_answer{.body = node.log_levels ? node.log_levels() : R"({"status":"success"})"};
+  return http_answer{.body = node.admin->log_levels()};
 }
 
 }  // namespace quorate::pages

@@ -94,7 +94,7 @@ std::string openapi_text() {
 page_result get_openapi(const page_request&, const edge_backend& node) {
   const auto actors = hosted_actors(node);
   std::vector<const pool_interface*> pools;
-  for (const auto& name : node.data == nullptr ? std::vector<std::string>{} : node.data->pool_names())
+  for (const auto& name : node.data->pool_names())
     if (const auto* pool = node.data->find_pool(name))
       pools.push_back(pool);
   // Each gateway has its own thread and one program, but that is absent until the node has joined its cluster.

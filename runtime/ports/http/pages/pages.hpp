@@ -156,8 +156,6 @@ handler put_members;
 handler put_protocol;
 handler put_level;
 http_answer reconfiguration_answer(const reconfiguration_reply& reply);
-/// The same from the encoded reply, for routes that earlier releases let programs add.
-answerer change_answer;
 handler get_change;
 http_answer change_status_answer(const reconfiguration_reply& reply);
 handler get_welcome;

@@ -115,8 +115,6 @@ http_answer reset_fences_answer(std::string_view body) {
 page_result get_pools(const page_request&, const edge_backend& node) {
   if (auto refusal = refusal_before_joining(node))
     return std::move(*refusal);
-  if (node.data == nullptr)
-    return http_answer{.body = R"({"pools":[]})"};
   own_request survey{{},
                      [data = node.data](std::string_view body) { return pool_survey_answer(*data, body); }};
   survey.request.kind = request_kind::read_local;
@@ -129,13 +127,10 @@ page_result post_pool_message(const page_request& asked, const edge_backend& nod
     return std::move(*refusal);
   const auto slash = asked.name.find('/');
   const auto name = asked.name.substr(0, slash);
-  const auto* pool = node.data == nullptr ? nullptr : node.data->find_pool(name);
+  const auto* pool = node.data->find_pool(name);
   if (pool == nullptr)
-    return error_answer(
-        http_error::not_found,
-        "Unknown pool " + in_quotes(name) + "; this node has: " +
-            quorate::listed(node.data == nullptr ? std::vector<std::string>{} : node.data->pool_names()) +
-            ".");
+    return error_answer(http_error::not_found, "Unknown pool " + in_quotes(name) + "; this node has: " +
+                                                   quorate::listed(node.data->pool_names()) + ".");
   auto found = find_json_message(pool->messages, "pool", asked.name.substr(slash + 1));
   if (auto* wrong = std::get_if<http_answer>(&found))
     return std::move(*wrong);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // /programs: the members' programs, and the faults of handlers.
 #include "runtime/messages/program_messages.hpp"
+#include "runtime/ports/auth/access_control.hpp"
 #include "runtime/ports/http/http_options.hpp"
 #include "runtime/ports/http/pages/pages.hpp"
 
@@ -15,8 +16,6 @@ http_answer without_programs() {
 }
 
 page_result pass_to_replicas(const program_request& request, const edge_backend& node) {
-  if (node.admin == nullptr)
-    return without_programs();
   node.admin->repair_programs(request);
   return http_answer{.body = R"({"status":"success"})"};
 }
@@ -24,11 +23,11 @@ page_result pass_to_replicas(const program_request& request, const edge_backend&
 }  // namespace
 
 page_result get_programs(const page_request& asked, const edge_backend& node) {
-  if (node.monitor == nullptr)
+  if (!node.data->has_joined())
     return without_programs();
-  const auto rules = node.rules ? node.rules() : nullptr;
+  const auto rules = node.data->access()->rules();
   // Observing the cluster does not include its data.
-  const auto may_see_keys = !node.rules || (rules && (!rules->judged() || rules->is_admin(asked.who)));
+  const auto may_see_keys = rules && (!rules->judged() || rules->is_admin(asked.who));
   return http_answer{.body = node.monitor->programs(may_see_keys)};
 }
 
@@ -45,7 +44,7 @@ page_result resume_handlers(const page_request&, const edge_backend& node) {
 }
 
 page_result name_dispute_winner(const page_request& asked, const edge_backend& node) {
-  if (node.monitor == nullptr)
+  if (!node.data->has_joined())
     return without_programs();
   const auto* name = asked.query.find("node");
   if (name == nullptr ||

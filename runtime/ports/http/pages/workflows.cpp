@@ -5,6 +5,7 @@
 #include "runtime/framework/effects/event_table.hpp"
 #include "runtime/framework/workflows/workflow_definition.hpp"
 #include "runtime/machines/actor_machine.hpp"
+#include "runtime/ports/auth/access_control.hpp"
 #include "runtime/ports/http/http_options.hpp"
 #include "runtime/ports/http/json_text.hpp"
 #include "runtime/ports/http/pages/actor_messages.hpp"
@@ -119,7 +120,7 @@ void add_readable_ranges(workflow_wire::List& list, const page_request& asked, c
     range.set_from(from.substr(skipped));
     range.set_to(to.substr(skipped));  // "NAME0", which follows all keys, becomes empty
   };
-  if (const auto rules = node.rules ? node.rules() : nullptr; rules && rules->judged())
+  if (const auto rules = node.data->access()->rules(); rules && rules->judged())
     for (const auto& granted : rules->readable_ranges(asked.who, actor_service, asked.keyspace)) {
       const auto& from = std::max(granted.from, first);
       const auto& to = granted.to.empty() ? end : std::min(granted.to, end);

@@ -6,6 +6,7 @@
 #include "actors/memory/memory_store.hpp"
 #include "runtime/machines/append_log.hpp"
 #include "tests/harness/workloads/direct_state.hpp"
+#include "tests/runtime/edges/http/idle_backend.hpp"
 #include "tests/runtime/edges/http/served_gateway.hpp"
 
 #include <array>
@@ -20,13 +21,13 @@ namespace event_streams_test {
 namespace {
 
 /// A gateway whose backend keeps what subscribers ask for.
-class watched_gateway {
+class watched_gateway : private idle_backend {
 public:
   explicit watched_gateway(const http_options& options = {})
-      : gateway_("127.0.0.1:0", with_pages(options), backend()) {
+      : gateway_("127.0.0.1:0", with_pages(options), interfaces()) {
     REQUIRE(!gateway_.start());
   }
-  ~watched_gateway() { gateway_.stop(); }
+  ~watched_gateway() override { gateway_.stop(); }
 
   [[nodiscard]] page_client client() const { return page_client{gateway_.port(), 0}; }
   http_gateway& gateway() { return gateway_; }
@@ -59,22 +60,15 @@ private:
     options.drain_timeout = 300ms;
     return options;
   }
-  edge_backend backend() {
-    edge_backend out;
-    out.submit = [](const std::vector<client_request>&) {};
-    out.health = [] { return health_state{true, {}}; };
-    out.cluster = [] { return std::string{"{}"}; };
-    out.subscribe = [this](const feed_subscribe& s) {
-      const std::lock_guard lock{mutex_};
-      asked_.push_back(s);
-    };
-    out.credit = [this](feed_credit c) {
-      const std::lock_guard lock{mutex_};
-      credits_[c.id] += c.bytes;
-      if (c.stop)
-        ended_[c.id] = true;
-    };
-    return out;
+  void subscribe(feed_subscribe s) override {
+    const std::lock_guard lock{mutex_};
+    asked_.push_back(std::move(s));
+  }
+  void credit(feed_credit c) override {
+    const std::lock_guard lock{mutex_};
+    credits_[c.id] += c.bytes;
+    if (c.stop)
+      ended_[c.id] = true;
   }
 
   std::mutex mutex_;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // How connections and the gateway end.
 #include "actors/sanitized.hpp"
+#include "tests/runtime/edges/http/idle_backend.hpp"
 #include "tests/runtime/edges/http/served_gateway.hpp"
 #include "tests/tier.hpp"
 
@@ -23,10 +24,8 @@ http_options impatient() {
 }
 
 edge_backend no_backend() {
-  return {[](const std::vector<client_request>&) {},
-          [] { return health_state{}; },
-          [] { return std::string{"{}"}; },
-          {}};
+  static idle_backend node;
+  return node.interfaces();
 }
 
 }  // namespace

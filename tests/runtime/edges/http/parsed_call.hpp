@@ -5,6 +5,7 @@
 #include "runtime/ports/http/http_options.hpp"
 #include "runtime/ports/http/http_routes.hpp"
 #include "runtime/ports/http/pages/pages.hpp"
+#include "tests/runtime/edges/http/idle_backend.hpp"
 
 #include <doctest/doctest.h>
 #include <nlohmann/json.hpp>
@@ -15,12 +16,11 @@ namespace quorate {
 
 /// Of a node that is well, and has neither a cluster nor a balancer.
 inline edge_backend page_backend() {
-  return {[](const std::vector<client_request>&) { FAIL("a page submits nothing itself"); },
-          [] {
-            return health_state{true, {}};
-          },
-          [] { return std::string{"{}"}; },
-          {}};
+  struct node : idle_backend {
+    void submit(std::vector<client_request>) override { FAIL("a page submits nothing itself"); }
+  };
+  static node one;
+  return one.interfaces();
 }
 
 inline std::variant<http_call, http_answer> parse_call(const http_request& request,

@@ -10,14 +10,15 @@ using namespace quorate;
 
 namespace reconfiguration_test {
 
-TEST_CASE("a reconfiguration reply survives its encoding") {
-  reconfiguration_reply reply{.state = "waiting", .detail = "for n4 to start", .id = "1-2-3"};
-  reply.epoch.set_protocol("a\tb\nc");
-  const auto decoded = reconfiguration_reply::decode(cluster_wish::kind::add, errc::ok, reply.encode());
-  CHECK(decoded.state == reply.state);
-  CHECK(decoded.detail == reply.detail);
-  CHECK(decoded.id == reply.id);
-  CHECK(decoded.epoch.protocol() == reply.epoch.protocol());
+TEST_CASE("a replica's reply to a reconfiguration is decoded") {
+  wire::Epoch epoch;
+  epoch.set_protocol("a\tb\nc");
+  const auto decoded = reconfiguration_reply::decode(
+      cluster_wish::kind::add, errc::ok, "waiting for n4 to start\t1-2-3\n" + epoch.SerializeAsString());
+  CHECK(decoded.state == "waiting");
+  CHECK(decoded.detail == "for n4 to start");
+  CHECK(decoded.id == "1-2-3");
+  CHECK(decoded.epoch.protocol() == epoch.protocol());
   CHECK(reconfiguration_reply::decode(cluster_wish::kind::add, errc::ok, "closed\n").complete());
   CHECK(reconfiguration_reply::decode(cluster_wish::kind::add, errc::ok, "closed").state.empty());
   CHECK(reconfiguration_reply::decode(cluster_wish::kind::add, errc::no_quorum, "why").message == "why");
@@ -32,33 +33,13 @@ TEST_CASE("a reconfiguration route yields a typed request") {
   CHECK(call.request.timeout == std::chrono::milliseconds{7});
 }
 
-page_result released_handler(const page_request&, const edge_backend&) {
-  client_request request;
-  request.change = std::make_shared<const cluster_wish>(cluster_wish{.what = cluster_wish::kind::level});
-  return request;
-}
-
-TEST_CASE("a handler and a backend written for an earlier release still work") {
-  const http_page own[] = {
-      {{http_method::put}, "/own", page_class::write, {}, released_handler, pages::change_answer}};
-  const edge_backend backend{.submit = {}, .health = {}, .cluster = {}, .warn = {}, .services = true};
-  const auto call =
-      std::get<http_call>(http_routes{own}.find({"PUT", "/own", ""}, backend, std::chrono::seconds{1}));
-  REQUIRE(call.reconfiguration);
-  CHECK(call.reconfiguration->what == cluster_wish::kind::level);
-  CHECK(pages::change_answer("closed\n", "n1").status == 200);
-}
-
-TEST_CASE("a backend without an administration interface gets a reconfiguration as a request") {
-  served_gateway node{{}, false};
+TEST_CASE("a node without a cluster refuses a reconfiguration") {
+  served_gateway node;
   auto client = node.client();
   REQUIRE(client.send("DELETE /cluster/nodes/n2 HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n"));
-  const auto request = node.await(1).at(0);
-  REQUIRE(static_cast<bool>(request.change));
-  CHECK(request.change->node.name == "n2");
-  node.gateway().answer({{request.id, errc::ok, payload{"closed\n"}}});
   const auto reply = client.receive();
-  CHECK((reply && reply->status == 200));
+  CHECK((reply && reply->status == 503 && says(*reply, "not_founded")));
+  CHECK(node.batches().empty());
 }
 
 }  // namespace reconfiguration_test

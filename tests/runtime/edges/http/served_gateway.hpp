@@ -3,6 +3,7 @@
 #pragma once
 
 #include "runtime/machines/append_log_format.hpp"
+#include "runtime/ports/gateway/unjoined_backend.hpp"
 #include "runtime/ports/http/http_gateway.hpp"
 #include "runtime/ports/http/pages/pages.hpp"
 #include "tests/runtime/edges/http/page_client.hpp"
@@ -15,22 +16,14 @@
 namespace quorate {
 
 /// A gateway on a free port with a backend that the test plays.
-class served_gateway {
+class served_gateway : private unjoined_backend {
 public:
   explicit served_gateway(http_options options = {}, bool answer_at_once = true)
-      : at_once_(answer_at_once),
-        gateway_("127.0.0.1:0", named(std::move(options)),
-                 {[this](std::vector<client_request> list) { on_requests(std::move(list)); },
-                  [this] {
-                    std::lock_guard lock{mutex_};
-                    return health_;
-                  },
-                  [] { return std::string{R"({"name":"demo"})"}; },
-                  {}}) {
+      : at_once_(answer_at_once), gateway_("127.0.0.1:0", named(std::move(options)), interfaces()) {
     const auto failed = gateway_.start();
     REQUIRE_MESSAGE(!failed, failed->message);
   }
-  ~served_gateway() { gateway_.stop(); }
+  ~served_gateway() override { gateway_.stop(); }
 
   http_gateway& gateway() { return gateway_; }
   [[nodiscard]] page_client client(char mask = 0) const {
@@ -78,7 +71,13 @@ private:
     return options;
   }
 
-  void on_requests(std::vector<client_request> list) {
+  [[nodiscard]] health_state health() const override {
+    std::lock_guard lock{mutex_};
+    return health_;
+  }
+  [[nodiscard]] std::string cluster() const override { return R"({"name":"demo"})"; }
+
+  void submit(std::vector<client_request> list) override {
     std::vector<client_reply> replies;
     {
       std::lock_guard lock{mutex_};
@@ -96,7 +95,7 @@ private:
       gateway_.answer(std::move(replies));
   }
 
-  std::mutex mutex_;
+  mutable std::mutex mutex_;
   std::condition_variable changed_;
   std::vector<client_request> requests_;
   std::vector<std::size_t> batches_;

@@ -173,13 +173,17 @@ TEST_CASE("a page sees who asks") {
 }
 
 TEST_CASE("a policy is read with its options, and what it answers with") {
-  std::optional<balancers::chosen_policy> told;
-  status result;
-  auto backend = page_backend();
-  backend.balance = [&](balancers::chosen_policy chosen) {
-    told = std::move(chosen);
-    return result;
-  };
+  struct balanced_node : idle_backend {
+    status set_balancer(balancers::chosen_policy chosen) override {
+      told = std::move(chosen);
+      return result;
+    }
+    std::optional<balancers::chosen_policy> told;
+    status result;
+  } node;
+  auto& told = node.told;
+  auto& result = node.result;
+  const auto backend = node.interfaces();
   CHECK(at_once("PUT", "/balancer",
                 R"({"options":{"explore_percent":10,"failure_weight":"3"},"policy":"adaptive"})", backend)
             .body == R"({"status":"success","policy":"adaptive"})");
@@ -193,7 +197,7 @@ TEST_CASE("a policy is read with its options, and what it answers with") {
   check_error(at_once("PUT", "/balancer", R"({"policy":"local"})", backend),
               {"", 503, "not_founded", "None yet."});
   check_error(at_once("PUT", "/balancer", R"({"policy":"local"})"),
-              {"", 503, "not_founded", "This node has no balancer."});
+              {"", 503, "not_founded", "This node does not belong to a cluster yet."});
 }
 
 TEST_CASE("bad policies are refused with a message that names what is wrong") {
@@ -228,17 +232,18 @@ TEST_CASE("bad policies are refused with a message that names what is wrong") {
 }
 
 TEST_CASE("health and cluster pages pass on what they are told") {
-  auto backend = page_backend();
-  health_state health{true, {}};
-  backend.health = [&] { return health; };
-  backend.cluster = [] { return std::string{R"({"name":"demo"})"}; };
+  struct named_node : idle_backend {
+    health_state health() const override { return told; }
+    std::string cluster() const override { return R"({"name":"demo"})"; }
+    health_state told{true, {}};
+  } node;
+  auto& health = node.told;
+  const auto backend = node.interfaces();
   const auto page = [&] { return at_once("GET", "/healthz", {}, backend); };
   CHECK(page().status == 200);
   CHECK(page().body == R"({"status":"ok"})");
   health = {false, "Only 1 of 3 members answers."};
   check_error(page(), {"", 503, "no_quorum", "Only 1 of 3"});
-  health.reason.clear();
-  check_error(page(), {"", 503, "no_quorum", "majority"});
   health = {false, "n2 is full.", errc::disk_full};
   check_error(page(), {"", 503, "disk_full", "n2 is full."});
   CHECK(at_once("GET", "/cluster", {}, backend).body == R"({"name":"demo"})");

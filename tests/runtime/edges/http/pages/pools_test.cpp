@@ -12,25 +12,16 @@ namespace {
 using namespace std::chrono_literals;
 
 /// A node with the pool "renderer". Any Protobuf type will do as its message.
-struct pool_node final : data_backend {
+struct pool_node final : idle_backend {
   pool_node() {
-    backend.data = this;
     message_handler render{"demo.Render", "void", false, &pool_wire::Pool::default_instance()};
     render.key_of = [](std::string_view) { return "o1"; };
     pool.messages = {"renderer", 1, {render, {"demo.Opaque", "void"}}};
     pool.idempotent = {"demo.Render"};
   }
 
-  void submit(std::vector<client_request>) override {}
-  void subscribe(feed_subscribe) override {}
-  void credit(feed_credit) override {}
-  std::shared_ptr<const store_view> state(service_id) const override { return nullptr; }
-  shared_view shards() const override { return nullptr; }
-  health_state health() const override { return {}; }
+  bool has_joined() const override { return true; }
   std::uint32_t level() const override { return pools_level - 1; }
-  bool has_services() const override { return true; }
-  status check_route(std::string_view) const override { return {}; }
-  std::shared_ptr<access_control> access() const override { return nullptr; }
   const pool_interface* find_pool(std::string_view name) const override {
     return name == pool.name() ? &pool : nullptr;
   }
@@ -43,7 +34,7 @@ struct pool_node final : data_backend {
   }
 
   pool_interface pool;
-  edge_backend backend = page_backend();
+  edge_backend backend = interfaces();
 };
 
 }  // namespace
