@@ -288,10 +288,8 @@ caf::expected<subscription> cluster_access::follow_entity(const std::string& key
                       own.shard, *shards);
     });
   };
-  // With the key, the query checks the permission; the stream would only be silent. Nodes before 0.5 take no key.
-  auto end = last_event(entity);
-  if (!end && error_cause(end.error()) == to_string(errc::invalid_command))
-    end = last_event(actor);
+  // With the key, the query checks the permission; the stream would only be silent.
+  const auto end = last_event(entity);
   if (!end)
     return end.error();
   effect_wire::Head head;

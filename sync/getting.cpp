@@ -152,9 +152,6 @@ void exchange::ask(out& o) {
     msg.set_prints(q.prints);
   }
   o.send(t.peers[t.peer], std::move(msg));
-  // An older peer reads a whole answer in one step, and then drops the view unless a message is already waiting.
-  if (t.question > 0 && !t.snapshot->offer.serves_beside())
-    tell_peer_of_view(false, o);
 }
 
 void exchange::ask_about_state(out& o) {

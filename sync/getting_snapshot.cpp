@@ -156,15 +156,8 @@ void exchange::begin_view(bool same_rows, out& o) {
   ask_about_state(o);
   if (!t.may_spool)
     return;
-  // An older peer cannot send its log beside a snapshot, and keeps it only within its limits. The others are asked at once.
-  const auto source = t.peers[t.peer];
-  auto sources = t.peers;
-  std::erase_if(sources, [&](node_id n) { return (n == source) != snapshot.offer.serves_beside(); });
-  spool_.begin(t.at, std::move(sources), o);
-  if (snapshot.offer.serves_beside())
-    o.set_timer(spool_due, setup_.again);
-  else
-    poll_spool(o);
+  spool_.begin(t.at, t.peers[t.peer], o);
+  o.set_timer(spool_due, setup_.again);
 }
 
 void exchange::poll_spool(out& o) {

@@ -31,14 +31,14 @@ void log_spool::recover(const journal_view& saved) {
   });
 }
 
-void log_spool::begin(log_index first, std::vector<node_id> sources, effects& o) {
+void log_spool::begin(log_index first, node_id source, effects& o) {
   if (first < first_ || first > next_) {
     discard(o);
     next_ = first;
   }
   first_ = first;
   id_ = token{spool_bit | (boot_.value << 24) | (++serial_ & 0xffffff)};
-  sources_ = std::move(sources);
+  source_ = source;
   waiting_since_.reset();
   silences_ = 0;
 }
@@ -49,7 +49,7 @@ void log_spool::discard(effects& o) {
   first_ = next_ = {};
   read_ = {};
   bytes_ = 0;
-  sources_.clear();
+  source_.reset();
   early_.clear();
 }
 
@@ -60,7 +60,6 @@ void log_spool::poll(std::size_t chunk_bytes, duration patience, strategy_out& o
     if (o.now() - *waiting_since_ < patience * (1 << std::min(silences_, spool_backoffs_max)))
       return;
     ++silences_;
-    turn_to_next_source();
   }
   waiting_since_ = o.now();
   chunk_bytes_ = chunk_bytes;
@@ -70,7 +69,7 @@ void log_spool::poll(std::size_t chunk_bytes, duration patience, strategy_out& o
   msg.set_credits(spool_credits);
   msg.set_bytes(chunk_bytes);
   msg.set_beside(true);
-  o.send(sources_.front(), std::move(msg));
+  o.send(*source_, std::move(msg));
 }
 
 void log_spool::take(node_id from, const chunk& msg, bool wants_more, strategy_out& o) {
@@ -105,17 +104,13 @@ void log_spool::save(const chunk& msg, effects& o) {
 }
 
 void log_spool::nothing_newer(node_id from) {
-  if (from == sources_.front())
-    turn_to_next_source();
+  if (from == source_)
+    waiting_since_.reset();
 }
 
 void log_spool::truncated_at(node_id from) {
-  std::erase(sources_, from);
-  waiting_since_.reset();
-}
-
-void log_spool::turn_to_next_source() {
-  std::rotate(sources_.begin(), sources_.begin() + 1, sources_.end());
+  if (from == source_)
+    source_.reset();
   waiting_since_.reset();
 }
 

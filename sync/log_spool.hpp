@@ -23,12 +23,12 @@ public:
 
   void recover(const journal_view& saved);
   /// Begins to spool at `first`. The existing spool stays if it contains that index or ends there.
-  void begin(log_index first, std::vector<node_id> sources, effects& o);
+  void begin(log_index first, node_id source, effects& o);
   /// Stops, and erases the rows.
   void discard(effects& o);
 
   /// Whether there is a source that may still have the next entries.
-  [[nodiscard]] bool fetches() const { return !sources_.empty(); }
+  [[nodiscard]] bool fetches() const { return source_.has_value(); }
   /// Whether a message with this token is a response to the spool.
   [[nodiscard]] bool owns(std::uint64_t id) const { return fetches() && id == id_.value; }
   [[nodiscard]] bool has(log_index index) const { return first_ <= index && index < next_; }
@@ -50,7 +50,6 @@ public:
 
 private:
   void save(const chunk& msg, effects& o);
-  void turn_to_next_source();
 
   node_id self_;
   boot_id boot_;
@@ -61,7 +60,7 @@ private:
   log_index next_;
   std::uint64_t bytes_ = 0;
   bool has_rows_ = false;
-  std::vector<node_id> sources_;  ///< the first one is asked
+  std::optional<node_id> source_;
   std::size_t chunk_bytes_ = 0;
   std::optional<time_point> waiting_since_;
   std::uint32_t silences_ = 0;

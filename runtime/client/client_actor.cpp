@@ -187,8 +187,8 @@ private:
     core_.connected(node, now());
     reads_.connected(node, now());
     streams_.connected(node, now());
-    keyspaces_.connected(node, msg.node, msg.version >= client_keyspaces_version, now());
-    pools_.connected(node, msg.version >= client_pools_version);
+    keyspaces_.connected(node, msg.node, now());
+    pools_.connected(node);
     carry_out();
     set_connected(node, true);
   }

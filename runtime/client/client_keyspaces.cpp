@@ -68,7 +68,7 @@ client_keyspaces::client_keyspaces(setup settings)
 
 std::optional<std::size_t> client_keyspaces::connection_to(node_id node) const {
   for (const auto& [number, to] : connections_)
-    if (to.supported && (to.node == node || setup_.relayed))
+    if (to == node || setup_.relayed)
       return number;
   return std::nullopt;
 }
@@ -77,28 +77,18 @@ void client_keyspaces::set_round_trip(node_id node, duration round_trip) {
   links_->round_trips[node] = round_trip;
 }
 
-void client_keyspaces::connected(std::size_t connection, node_id node, bool supported, time_point now) {
+void client_keyspaces::connected(std::size_t connection, node_id node, time_point now) {
   const auto first = connections_.empty();
-  connections_[connection] = {node, supported};
-  router_.set_hint(node, {supported}, now);
+  connections_[connection] = node;
+  router_.set_hint(node, {true}, now);
   if (first)
     for (auto& [keyspace, state] : lookups_)
       state.ask_at = now;
-  look_up_missing_ids(now);
 }
 
 void client_keyspaces::lost(std::size_t connection, time_point now) {
-  if (const auto gone = connections_.extract(connection); gone && !connection_to(gone.mapped().node))
-    router_.set_hint(gone.mapped().node, {false}, now);
-  look_up_missing_ids(now);
-}
-
-void client_keyspaces::look_up_missing_ids(time_point now) {
-  for (auto& [keyspace, state] : lookups_)
-    if (const auto* known = router_.find(keyspace); known != nullptr && known->id == 0) {
-      state.wants_id_until = now + setup_.limits.deadline;
-      begin_lookup(state, now);
-    }
+  if (const auto gone = connections_.extract(connection); gone && !connection_to(gone.mapped()))
+    router_.set_hint(gone.mapped(), {false}, now);
 }
 
 std::set<std::string> client_keyspaces::addresses() const {
@@ -158,7 +148,7 @@ void client_keyspaces::on(std::size_t connection, const shard_replies& replies, 
   const auto from = connections_.find(connection);
   if (from == connections_.end())
     return;
-  const auto node = replies.relayed != node_id{} ? replies.relayed : from->second.node;
+  const auto node = replies.relayed != node_id{} ? replies.relayed : from->second;
   router_.on(node, replies, now);
   collect(node.value, now);
 }
@@ -201,28 +191,20 @@ void client_keyspaces::continue_lookup(const std::string& keyspace, lookup& stat
     state.router_waits = false;
     router_.looked_up(keyspace, shard_router::lookup::failed, now);
   }
-  const auto awaited = state.router_waits || state.wants_id_until > now || !state.describers.empty();
+  const auto awaited = state.router_waits || !state.describers.empty();
   if (!awaited && state.refetch_from <= now) {
     state.id = {};
     return;
   }
   state.ask_at = now + lookup_again_after;
-  auto next = connections_.upper_bound(asked_last_);
-  for (std::size_t i = 0; i < connections_.size(); ++i, ++next) {
-    next = next == connections_.end() ? connections_.begin() : next;
-    if (!next->second.supported)
-      continue;
-    asked_last_ = next->first;
-    state.ask_at = now + links_->suspect_after(lookup_again_after, {next->second.node});
-    effects_.lookups.emplace_back(asked_last_,
-                                  routes_request{setup_.client, state.id, keyspace, state.router_waits});
+  if (connections_.empty())
     return;
-  }
-  if (!connections_.empty())
-    finish_lookup(keyspace, state,
-                  {errc::no_such_keyspace, "there is no keyspace " + quoted(keyspace) +
-                                               ": the nodes run a release without keyspaces; upgrade them"},
-                  now);
+  auto next = connections_.upper_bound(asked_last_);
+  next = next == connections_.end() ? connections_.begin() : next;
+  asked_last_ = next->first;
+  state.ask_at = now + links_->suspect_after(lookup_again_after, {next->second});
+  effects_.lookups.emplace_back(asked_last_,
+                                routes_request{setup_.client, state.id, keyspace, state.router_waits});
 }
 
 void client_keyspaces::on(const routes_reply& reply, time_point now) {
@@ -260,7 +242,6 @@ void client_keyspaces::on(const routes_reply& reply, time_point now) {
 void client_keyspaces::finish_lookup(const std::string& keyspace, lookup& state,
                                      const keyspace_description& result, time_point now) {
   state.id = {};
-  state.wants_id_until = distant_past;
   effects_.described.emplace_back(keyspace, result);
   for (auto& waiting : std::exchange(state.describers, {}))
     effects_.descriptions.emplace_back(std::move(waiting.done), result);

@@ -46,9 +46,8 @@ public:
 
   explicit client_keyspaces(setup settings);
 
-  /// `supported`: the node's release has keyspaces.
   void set_round_trip(node_id node, duration round_trip);
-  void connected(std::size_t connection, node_id node, bool supported, time_point now);
+  void connected(std::size_t connection, node_id node, time_point now);
   void lost(std::size_t connection, time_point now);
   void on(std::size_t connection, const shard_replies& replies, time_point now);
   void on(const routes_reply& reply, time_point now);
@@ -72,10 +71,6 @@ public:
 private:
   class client_policy;
   class client_links;
-  struct connection {
-    node_id node;
-    bool supported = false;
-  };
   struct describer {
     description_callback done;
     time_point deadline{};
@@ -87,7 +82,6 @@ private:
     bool router_waits = false;
     std::vector<describer> describers = {};
     time_point refetch_from = distant_past;
-    time_point wants_id_until = distant_past;  ///< see `look_up_missing_ids`
     std::vector<node_address> nodes = {};
   };
 
@@ -98,8 +92,6 @@ private:
 
   void respond(token id, backend::response response);
   void collect(std::size_t responder, time_point now);
-  /// Nodes of older releases send no keyspace ID. Such a node leaves or is upgraded only when the connections change.
-  void look_up_missing_ids(time_point now);
   void begin_lookup(lookup& state, time_point now);
   void continue_lookup(const std::string& keyspace, lookup& state, time_point now);
   void finish_lookup(const std::string& keyspace, lookup& state, const keyspace_description& result,
@@ -110,7 +102,7 @@ private:
   std::shared_ptr<client_policy> policy_;
   std::shared_ptr<client_links> links_;
   shard_router router_;
-  std::map<std::size_t, connection> connections_;
+  std::map<std::size_t, node_id> connections_;
   std::size_t asked_last_ = 0;  ///< the connection of the latest lookup
   std::map<std::string, lookup, std::less<>> lookups_;
   std::uint64_t lookups_begun_ = 0;

@@ -17,12 +17,9 @@ constexpr std::size_t pool_message_bytes_max = std::size_t{1} << 20;  // of seve
 
 }  // namespace
 
-void client_pools::connected(std::size_t node, bool has_pools) {
+void client_pools::connected(std::size_t node) {
   auto& one = nodes_[node];
   one = {.is_connected = true, .open = one.open};
-  if (!has_pools)
-    one.lacks_pools =
-        failure{errc::not_spoken, "A pool needs feature level 8. Upgrade all nodes, then raise the level."};
 }
 
 void client_pools::lost(std::size_t node) {

@@ -37,8 +37,7 @@ public:
       : setup_(given), nodes_(given.nodes), current_(given.client % given.nodes) {}
 
   void add_node() { nodes_.emplace_back(); }
-  /// `has_pools`: the node's release knows these messages.
-  void connected(std::size_t node, bool has_pools);
+  void connected(std::size_t node);
   void lost(std::size_t node);
 
   /// `take` notices a request of `stop`, and cancels the call.

@@ -19,7 +19,7 @@ enum class error_reason : std::uint8_t {
 };
 
 /// Within a process it is attached to the error's text, so it passes every part that forwards the text.
-/// See runtime/shards/error_detail_codec.hpp for the way between processes.
+/// Between processes, a message with errors ends with one detail for each of them.
 struct error_detail {
   error_reason reason = error_reason::none;
   std::uint32_t shards = 0;
@@ -29,6 +29,11 @@ struct error_detail {
 
 [[nodiscard]] inline payload with_detail(std::string text, error_detail detail) {
   return detail == error_detail{} ? payload{std::move(text)} : payload::with_note(std::move(text), detail);
+}
+
+inline void attach_detail(payload& error, error_detail detail) {
+  if (detail != error_detail{})
+    error = with_detail(std::string{error.view()}, detail);
 }
 
 [[nodiscard]] inline error_detail detail_of(const payload& error) {

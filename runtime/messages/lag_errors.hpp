@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The errors of a lagging node and of an overloaded group. Releases up to 0.5 recognize them by their prefixes,
-// which therefore must not change.
+// The errors of a lagging node and of an overloaded group.
 #pragma once
 
 #include "actors/ids.hpp"
@@ -10,9 +9,6 @@
 
 namespace quorate::lag_errors {
 
-inline constexpr std::string_view lagging_prefix = "this node is lagging by ";
-inline constexpr std::string_view overload_prefix = "the members are overloaded: commands wait ";
-
 /// For example "2.5 s".
 [[nodiscard]] inline std::string seconds_text(duration time) {
   const auto tenths = time / std::chrono::milliseconds{100};
@@ -21,14 +17,14 @@ inline constexpr std::string_view overload_prefix = "the members are overloaded:
 
 [[nodiscard]] inline payload lagging(duration lag) {
   return with_detail(
-      std::string{lagging_prefix} + seconds_text(lag) +
+      "this node is lagging by " + seconds_text(lag) +
           "; the request was not executed (use another node, and check this node's disk and CPU)",
       {error_reason::lagging});
 }
 
 [[nodiscard]] inline payload overload(duration queue_delay) {
   return with_detail(
-      std::string{overload_prefix} + seconds_text(queue_delay) +
+      "the members are overloaded: commands wait " + seconds_text(queue_delay) +
           " for execution; the request was not executed (retry later, and send fewer or cheaper writes)",
       {error_reason::overload});
 }

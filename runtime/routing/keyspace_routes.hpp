@@ -39,8 +39,8 @@ struct keyspace_routes {
   bool dropping = false;
   std::vector<shard_route> shards = {};  ///< by shard number
   std::uint32_t split_from = 0;          ///< see shards::Keyspace
-  std::uint64_t id = 0;                  ///< see identity_of; 0 from an earlier release
-  /// By group ID, so a parent comes before its children. Clients of earlier releases do not read them.
+  std::uint64_t id = 0;                  ///< see identity_of
+  /// By group ID, so a parent comes before its children.
   std::vector<parent_route> parents = {};
 
   /// These two return null if there is none.

@@ -4,7 +4,7 @@
 
 #include "actors/bytes.hpp"
 #include "runtime/encoding/varint.hpp"
-#include "runtime/shards/error_detail_codec.hpp"
+#include "runtime/messages/error_detail.hpp"
 #include "runtime/shards/shard_ancestry.hpp"
 
 #include <algorithm>
@@ -215,7 +215,7 @@ std::string encode_routing(const shard_calls& message) {
 std::string encode_routing(const shard_replies& message) {
   routing_writer write{wire_size(message)};
   write(message);
-  // The lags and then the errors' details follow the message, where earlier releases ignore them. Usually there are none.
+  // The lags and then the errors' details follow the message. Usually there are none.
   auto has_errors = false;
   each_routing_error(message, [&](errc, const payload&) { has_errors = true; });
   const auto lag_of = [](const group_replies& r) { return r.status ? r.status->may.lag : lag_status{}; };
@@ -229,7 +229,6 @@ std::string encode_routing(const shard_replies& message) {
 std::string encode_routing(const routes_reply& message) {
   routing_writer write{wire_size(message)};
   write(message);
-  // These follow the message, where earlier releases ignore them.
   const auto& routes = message.routes;
   if (routes.split_from != 0 || routes.id != 0 || !routes.parents.empty())
     write(routes.split_from, routes.id);
@@ -254,13 +253,12 @@ bool decode_routing(const payload& bytes, shard_replies& message) {
     if (read.ok() && replies.status && lag.pace <= member_pace::lagging)
       replies.status->may.lag = lag;
   }
-  each_routing_error(message, [&](errc code, payload& text) {
-    std::optional<error_detail> detail;
-    if (!read.at_end())
-      read(detail.emplace());
-    attach_received_detail(code, text, read.ok() ? detail : std::nullopt);
+  each_routing_error(message, [&](errc, payload& text) {
+    error_detail detail;
+    read(detail);
+    attach_detail(text, detail);
   });
-  return true;
+  return read.ok();
 }
 bool decode_routing(const payload& bytes, routes_reply& message) {
   routing_reader read{bytes};

@@ -11,13 +11,10 @@
 
 namespace quorate {
 
-/// Release 0.5 recognizes the two errors below by these texts, which therefore must not change.
-inline constexpr std::string_view shard_was_split = "the shard was split; its children continue the stream";
-inline constexpr std::string_view shard_count_mark = "name the count: shards=";
-
 /// The error with which a sealed parent ends its streams. Its code is `moved`.
 [[nodiscard]] inline payload shard_split_error() {
-  return with_detail(std::string{shard_was_split}, {error_reason::shard_was_split});
+  return with_detail("the shard was split; its children continue the stream",
+                     {error_reason::shard_was_split});
 }
 
 /// Returns the refusal of a request that has named the count `named` (0: none) instead of `shards`. Its code is
@@ -30,7 +27,7 @@ inline constexpr std::string_view shard_count_mark = "name the count: shards=";
               (named == 0 ? " since it was split, so a shard's number alone is ambiguous"
                           : ", not " + std::to_string(named)) +
               "; the request was not executed. Choose the shard among these, and " +
-              std::string{shard_count_mark} + count;
+              "name the count: shards=" + count;
   return with_detail(std::move(text), {error_reason::other_shard_count, shards});
 }
 

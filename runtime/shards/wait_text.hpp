@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What a shard waits for: as a value for programs, and in the words of its status. The `quorate` command of releases
-// up to 0.5 looks for these words, so they must not change.
+// What a shard waits for: as a value for programs, and in the words of its status.
 #pragma once
 
 #include <algorithm>
@@ -38,7 +37,6 @@ inline constexpr std::array<std::string_view, 5> shard_wait_names{"nothing", "pr
   return wait == shard_wait::operator_action || wait == shard_wait::replica_node;
 }
 
-inline constexpr std::string_view waiting_words = "waiting for ";
 /// The only thing that a shard waits for and that comes without an operator.
 inline constexpr std::string_view awaited_plan = "a plan";
 inline constexpr std::string_view awaited_node = "a node that can take one";
@@ -46,19 +44,7 @@ inline constexpr std::string_view replica_fault_words = "the replica on";
 inline constexpr std::string_view restoring_words = "being restored";
 
 [[nodiscard]] inline std::string waiting_for(std::string_view what) {
-  return std::string{waiting_words}.append(what);
-}
-
-/// Returns what the status from a node of a release up to 0.5 means, which lacks the field "waits_for".
-[[nodiscard]] inline shard_wait wait_in_released_text(std::string_view why) {
-  if (why.find(awaited_node) != std::string_view::npos)
-    return shard_wait::replica_node;
-  for (auto at = why.find(waiting_words); at != std::string_view::npos; at = why.find(waiting_words, at + 1))
-    if (!why.substr(at + waiting_words.size()).starts_with(awaited_plan))
-      return shard_wait::operator_action;
-  return why.empty()                            ? shard_wait::nothing
-         : why.starts_with(replica_fault_words) ? shard_wait::repair
-                                                : shard_wait::progress;
+  return std::string{"waiting for "}.append(what);
 }
 
 }  // namespace quorate

@@ -255,7 +255,7 @@ void pool_world::boot(std::uint32_t node) {
       later_at(one, 30ms + up_to(50ms), [this, one, index] {
         send_to_client(one, index, [this, one, index] {
           clients_[index]->connections[one->node] = one;
-          clients_[index]->core.connected(one->node - 1, true);
+          clients_[index]->core.connected(one->node - 1);
         });
       });
   });

@@ -103,23 +103,6 @@ struct timed_cluster {
          n.busy_until + (message.get<fetch_log>() != nullptr ? log_read_time : 0ms));
   }
 
-  /// Removes the fields that the release before the spool does not know.
-  static box as_older(const box& message) {
-    if (const auto* sent = message.get<part>()) {
-      auto older = *sent;
-      older.head.clear_row_bytes();
-      older.head.clear_history();
-      older.head.clear_serves_beside();
-      return box::of(std::move(older));
-    }
-    if (const auto* sent = message.get<wire::Pull>()) {
-      auto older = *sent;
-      older.clear_beside();
-      return box::of(std::move(older));
-    }
-    return message;
-  }
-
   void call(std::uint32_t i, const std::function<void()>& step) {
     auto& n = at(i);
     n.role->out().set_now(now);
@@ -134,8 +117,7 @@ struct timed_cluster {
         else if (send->message.to() == role_kind::sync && loses && loses(send->message))
           continue;
         else if (send->message.to() == role_kind::sync)
-          post(i, send->to.front().value, older_peers ? as_older(send->message) : send->message,
-               n.busy_until + delay);
+          post(i, send->to.front().value, send->message, n.busy_until + delay);
         else if (i == 1)
           reports.push_back(*send->message.get<sync_stats>());
       } else if (const auto* timer = std::get_if<timer_effect>(&e)) {
@@ -193,7 +175,6 @@ struct timed_cluster {
   duration log_read_time{};
   duration write_time{};  ///< until a saved row can be read
   bool writes = false;    ///< ten batches a second
-  bool older_peers = false;
   std::function<bool(const box&)> loses;
   std::uint64_t missing_bytes = 0;
   std::uint64_t views = 0;
@@ -254,13 +235,6 @@ TEST_CASE("after a snapshot, its source is not left for a short silence") {
   c.at(2).busy_until = c.now + 3s;
   c.grow(50);
   c.run_for(2900ms);
-  CHECK(c.views == 1);
-}
-
-TEST_CASE("beside a snapshot from an older peer, the log is spooled from another one") {
-  timed_cluster c;
-  c.writes = c.older_peers = true;
-  REQUIRE(c.catches_up(40s));
   CHECK(c.views == 1);
 }
 

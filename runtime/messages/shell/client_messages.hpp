@@ -4,13 +4,13 @@
 
 #include "actors/shell/type_ids.hpp"
 #include "runtime/messages/client_traffic.hpp"
+#include "runtime/messages/error_detail.hpp"
 #include "runtime/messages/feed_messages.hpp"
 #include "runtime/messages/shell/command_lists.hpp"
 #include "runtime/messages/shell/pool_type_ids.hpp"
 #include "runtime/messages/shell/type_ids.hpp"
 #include "runtime/messages/shell/version_range.hpp"
 #include "runtime/routing/shell/type_ids.hpp"
-#include "runtime/shards/error_detail_codec.hpp"
 
 #include <caf/typed_actor.hpp>
 
@@ -20,12 +20,7 @@ namespace quorate {
 
 /// Of the messages between clients and nodes.
 inline constexpr std::uint32_t client_wire_version = 6;
-/// From this version on, a client may send `routes_request` and `shard_calls` (runtime/routing).
-inline constexpr std::uint32_t client_keyspaces_version = 5;
-/// From this version on, a client may send `pool_requests`, and a node `pool_results`.
-inline constexpr std::uint32_t client_pools_version = 6;
-/// Release 4716c50 accepts only a range that starts at 4.
-inline constexpr version_range client_versions{4, client_wire_version};
+inline constexpr version_range client_versions{6, client_wire_version};
 
 /// client -> peer handshake actor, which passes it on to the client service.
 struct client_hello {
@@ -109,7 +104,7 @@ struct client_follow {
   std::uint64_t from = 0;
   bool only_new = false;
   std::uint64_t credits = 0;  ///< bytes; of `more`: so many more
-  bool resumed = false;       ///< see feed_subscribe; releases up to 0.5 ignore it
+  bool resumed = false;       ///< see feed_subscribe
 };
 
 /// client_service -> client.
@@ -134,7 +129,7 @@ struct client_dialled {
 /// Local to a client: there are new submissions, or it is to close.
 struct client_wake {};
 
-/// Writes or reads the details of the errors in `list`. \pre they are the last values in the frame
+/// Writes or reads the details of the errors in `list`.
 template <binary_inspector Inspector, class List>
 bool apply_error_details(Inspector& f, List& list) {
   for (auto& one : list) {
@@ -142,15 +137,10 @@ bool apply_error_details(Inspector& f, List& list) {
       continue;
     auto detail = detail_of(one.body);
     auto reason = static_cast<std::uint8_t>(detail.reason);
-    if constexpr (Inspector::is_loading) {
-      const auto is_present = f.remaining() != 0;
-      if (is_present && !(f.apply(reason) && f.apply(detail.shards)))
-        return false;
-      detail.reason = error_reason{reason};
-      attach_received_detail(one.code, one.body, is_present ? std::optional{detail} : std::nullopt);
-    } else if (!f.apply(reason) || !f.apply(detail.shards)) {
+    if (!f.apply(reason) || !f.apply(detail.shards))
       return false;
-    }
+    if constexpr (Inspector::is_loading)
+      attach_detail(one.body, {error_reason{reason}, detail.shards});
   }
   return true;
 }

@@ -169,8 +169,7 @@ void client_service::on(client_hello& msg) {
                          caf::actor_cast<caf::strong_actor_ptr>(self_), *version});
   if (!members_.addresses.empty())
     enqueue(self_, msg.answerer, client_members{members_});
-  c.has_pools = *version >= client_pools_version;
-  if (c.has_pools && is_leaving_)
+  if (is_leaving_)
     enqueue(self_, msg.answerer, pool_results{msg.client, true});
 }
 

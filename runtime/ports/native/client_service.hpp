@@ -66,7 +66,6 @@ private:
     /// The same for commands and queries in shards.
     std::map<std::pair<group_id, command_id>, std::shared_ptr<audit_entry>> shard_audits = {};
     fair_share::ticket share = {};              ///< of the connections
-    bool has_pools = false;                     ///< its release knows their messages
     std::optional<std::string> pool_user = {};  ///< set once it has called a pool
     std::uint64_t returned_round = 0;           ///< see pool_requests::round
     std::map<std::uint64_t, std::shared_ptr<audit_entry>> pool_audits = {};

@@ -66,8 +66,7 @@ void client_service::on(pool_results& msg) {
   if (msg.is_leaving) {
     is_leaving_ = true;
     for (const auto& [number, c] : clients_)
-      if (c.has_pools)
-        enqueue(self_, c.answerer, pool_results{number, true});
+      enqueue(self_, c.answerer, pool_results{number, true});
     return;
   }
   const auto known = clients_.find(msg.client);

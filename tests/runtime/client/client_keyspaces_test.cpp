@@ -13,20 +13,9 @@ namespace quorate::testing::client_keyspaces_test {
 
 using namespace std::chrono_literals;
 
-TEST_CASE("a client says so if the nodes' release has no keyspaces, and sends them nothing") {
-  client_keyspaces keyspaces{{.client = 1, .limits = {}}};
-  keyspaces.connected(0, node_id{1}, false, 0s);
-  backend::request put{.routing_key = "a", .body = {}, .done = {}, .shards = {"users"}};
-  keyspaces.submit(token{1}, put, 0s);
-  CHECK(keyspaces.take(0s).lookups.empty());
-  const auto response = keyspaces.take(10ms).responses.at(0).second;
-  CHECK(response.code == errc::no_such_keyspace);
-  CHECK(response.body.view().find("upgrade") != std::string::npos);
-}
-
 TEST_CASE("a client dials a shard's holders, and fetches the routes again after moved") {
   client_keyspaces keyspaces{{.client = 1, .limits = {}}};
-  keyspaces.connected(0, node_id{1}, true, 0s);
+  keyspaces.connected(0, node_id{1}, 0s);
   backend::request get{.is_query = true, .routing_key = "a", .body = {}, .done = {}, .shards = {"users"}};
   keyspaces.submit(token{1}, get, 0s);
   const auto answer_lookup = [&](node_id holder, std::uint64_t version) {
@@ -42,41 +31,10 @@ TEST_CASE("a client dials a shard's holders, and fetches the routes again after 
   answer_lookup(node_id{2}, 2);
   CHECK(keyspaces.take(0s).addresses_changed);
   CHECK(keyspaces.addresses() == std::set<std::string>{"host:n2"});
-  keyspaces.connected(1, node_id{2}, true, 0s);
+  keyspaces.connected(1, node_id{2}, 0s);
   const auto again = keyspaces.take(0s).calls.at(0);
   CHECK(again.first == 1);
   CHECK(again.second.list.at(0).queries.size() == 1);
-}
-
-TEST_CASE("a client asks for a keyspace's missing ID when a node returns, and tries until its deadline") {
-  client_keyspaces keyspaces{{.client = 1, .limits = {}}};
-  keyspace_routes routes{"users", "m", 0, 1, false, {{group_id{1}, 1, {node_id{1}}, 1}}};
-  const auto answer_lookup = [&](errc code, time_point now) {
-    const auto lookups = keyspaces.take(now).lookups;
-    REQUIRE(lookups.size() == 1);
-    keyspaces.on({1, lookups.front().second.id, code, {}, routes, {}}, now);
-    return keyspaces.take(now).described;
-  };
-  const auto reconnect = [&](time_point now) {
-    keyspaces.lost(0, now);
-    keyspaces.connected(0, node_id{1}, true, now);
-  };
-  keyspaces.connected(0, node_id{1}, true, 0s);
-  keyspaces.describe(
-      "users", [](const keyspace_description&) {}, 0s);
-  CHECK(answer_lookup(errc::ok, 0s).at(0).second.id == 0);
-  CHECK(keyspaces.take(10s).lookups.empty());
-
-  reconnect(20s);
-  CHECK(answer_lookup(errc::no_quorum, 20s).empty());
-  CHECK(keyspaces.take(1h).lookups.empty());
-
-  routes.id = 5;
-  reconnect(2h);
-  CHECK(answer_lookup(errc::no_quorum, 2h).empty());
-  CHECK(answer_lookup(errc::ok, 2h + 1s).at(0).second.id == 5);
-  reconnect(3h);
-  CHECK(keyspaces.take(3h).lookups.empty());
 }
 
 TEST_CASE("a keyspace write gets unknown_outcome only after the earlier writes have their responses") {
@@ -84,7 +42,7 @@ TEST_CASE("a keyspace write gets unknown_outcome only after the earlier writes h
   const std::vector<node_id> holders{node_id{1}, node_id{2}, node_id{3}};
   client_keyspaces keyspaces{{.client = 1, .limits = {}}};
   for (std::size_t i = 0; i < holders.size(); ++i)
-    keyspaces.connected(i, holders[i], true, 0s);
+    keyspaces.connected(i, holders[i], 0s);
   for (const std::size_t i : {0U, 1U}) {
     backend::request put{.routing_key = "a", .body = payload{"v"}, .done = {}, .shards = {"users"}};
     keyspaces.submit(token{i}, put, 0s);

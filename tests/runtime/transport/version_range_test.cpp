@@ -54,15 +54,20 @@ TEST_CASE("handshake messages decode with and without their version range") {
   CHECK(version_range::of(decode<peer_hello>(four, name, name, disk_id{1}, boot_id{1}, no_actor, true))
             .text() == "4");
   CHECK(version_range::of(decode<client_hello>(four, name, number, number, no_actor)).text() == "4");
-  CHECK(decode<client_welcome>(number, node_id{1}, boot_id{1}, no_actor).version == four);
 
   peer_hello peer;
   peer.version_max = six;
   CHECK(version_range::of(decode<peer_hello>(peer)).text() == "4 to 6");
   client_hello client;
+  client.version = four;
   client.version_max = six;
   CHECK(version_range::of(decode<client_hello>(client)).text() == "4 to 6");
   CHECK(decode<client_welcome>(client_welcome{number, node_id{1}, boot_id{1}, no_actor, six}).version == six);
+}
+
+TEST_CASE("a node accepts the range that a client of 0.6.0 offers, and no older one") {
+  CHECK(client_versions.negotiate({4, 6}) == 6);
+  CHECK(!client_versions.negotiate({4, 5}));
 }
 
 }  // namespace quorate::testing::version_range_test
