@@ -80,9 +80,8 @@ running_node_setup setup_of(const cluster_spec& given, const node_options& optio
                            .restore_paused = options.restore_paused,
                            .join_token_file = options.join_token_file};
   check_node_options(options, setup.spec);
-  // node_runtime refuses this, but programs that run with 0.5.0 must still start.
   if (const auto exposed = check_encryption(setup.spec, *setup.spec.find(setup.node)))
-    setup.spec.warnings.push_back(exposed->message);
+    throw std::invalid_argument{exposed->message};
   make_paths_absolute(setup);
   if (const auto failed = check_actors(actors))
     throw std::invalid_argument{failed->message};

@@ -145,21 +145,6 @@ spec_result read_back(const cluster_spec& spec, const known_names& known) {
   return spec_reader{text, known, "spec"}.run();
 }
 
-/// Replaces an invalid value with the default and a warning. Programs that run with 0.5.0 may have any value here.
-void tolerate_limit(std::uint64_t spec_limits::*limit, cluster_spec& spec) {
-  if (spec.limits.*limit == spec_limits{}.*limit)
-    return;
-  cluster_spec probe;
-  probe.name = "probe";
-  probe.nodes = {{.name = "n1", .host = "127.0.0.1", .port = 1, .http_host = "", .http_port = 2, .id = {}}};
-  probe.limits.*limit = spec.limits.*limit;
-  const known_names defaults{{probe.protocol}, {probe.balancer}, {probe.sync}, {probe.machine}, {}};
-  if (const auto result = read_back(probe, defaults); std::holds_alternative<failure>(result)) {
-    spec.warnings.push_back(std::get<failure>(result).message + "; using the default");
-    spec.limits.*limit = spec_limits{}.*limit;
-  }
-}
-
 // The next three functions take only the fields that the reader completes, respells or expands. They never take a
 // whole structure, because that would reset each field that `cluster_values` does not write.
 
@@ -194,8 +179,6 @@ void take_completed(cluster_spec& spec, cluster_spec& read) {
   for (std::size_t i = 0; i < spec.pools.size(); ++i)
     take_completed(spec.pools[i], read.pools.at(i));
   spec.timeouts.replace_empty = read.timeouts.replace_empty;
-  spec.limits.link_bytes = read.limits.link_bytes;
-  spec.limits.log_bytes = read.limits.log_bytes;
   spec.users = read.users;
   spec.allowed_origins = std::move(read.allowed_origins);
   spec.warnings.insert(spec.warnings.end(), read.warnings.begin(), read.warnings.end());
@@ -204,8 +187,6 @@ void take_completed(cluster_spec& spec, cluster_spec& read) {
 }  // namespace
 
 spec_result check_spec(cluster_spec spec, const known_names& known) {
-  tolerate_limit(&spec_limits::move_bytes, spec);
-  tolerate_limit(&spec_limits::store_memory, spec);
   auto result = read_back(spec, known);
   auto* read = std::get_if<cluster_spec>(&result);
   if (read == nullptr)

@@ -449,17 +449,7 @@ status spec_reader::read_replacement() {
 
 status spec_reader::read_limits() {
   auto& out = spec_.limits;
-  // Release 22c6551 accepted half of today's minimum.
-  const auto read_raised = [this](const std::string& path, std::uint64_t least, std::uint64_t most,
-                                  std::uint64_t& value) {
-    if (read_number(path, least / 2, least - 1, value) || value >= least)
-      return read_number(path, least, most, value);
-    spec_.warnings.push_back(
-        fail(path, std::to_string(value) + " is below the minimum; using " + std::to_string(least)).message);
-    value = least;
-    return status{};
-  };
-  if (auto problem = read_raised("cluster.limits.link-bytes", link_bytes_min, link_bytes_max, out.link_bytes))
+  if (auto problem = read_number("cluster.limits.link-bytes", link_bytes_min, link_bytes_max, out.link_bytes))
     return problem;
   // A gateway's session remembers no more than its window.
   if (auto problem =
@@ -472,7 +462,7 @@ status spec_reader::read_limits() {
   if (auto problem =
           read_number("cluster.limits.log-entries", log_entries_min, log_entries_max, out.log_entries))
     return problem;
-  if (auto problem = read_raised("cluster.limits.log-bytes", log_bytes_min, log_bytes_max, out.log_bytes))
+  if (auto problem = read_number("cluster.limits.log-bytes", log_bytes_min, log_bytes_max, out.log_bytes))
     return problem;
   if (auto problem = read_number("cluster.limits.move-bytes", move_bytes_min, move_bytes_max, out.move_bytes))
     return problem;

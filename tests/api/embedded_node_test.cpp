@@ -546,6 +546,12 @@ TEST_CASE("an invalid spec or option is an exception that names it, and creates 
       {"cluster.nodes[0].host", [](auto& s, auto&) { s.nodes[0].host = ""; }},
       {"cluster.timeouts.heartbeat", [](auto& s, auto&) { s.timeouts.heartbeat = 0s; }},
       {"cluster.limits.log-bytes", [](auto& s, auto&) { s.limits.log_bytes = UINT64_MAX; }},
+      {"cluster.limits.store-memory", [](auto& s, auto&) { s.limits.store_memory = 1; }},
+      {"needs cluster.tls",
+       [](auto& s, auto&) {
+         s.users = true;
+         s.nodes[0].http_host = "0.0.0.0";
+       }},
       {"cluster.tls.certificate", [](auto& s, auto&) { s.tls.ca = "ca.pem"; }},
       {"missing.pem",
        [](auto& s, auto&) {

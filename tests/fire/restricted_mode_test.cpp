@@ -49,14 +49,11 @@ TEST_CASE("without tls or insecure, remote clients get only the API of the first
   INFO(cluster.report());
   const auto port = cluster.peer_port(1);
   std::ofstream{cluster.spec()} << "cluster {\n name = \"processes\"\n"
-                                << " limits { link-bytes = 2097152, log-bytes = 1048576 }\n"
                                 << R"( nodes = [{ name = "n1", host = ")" << bridge << R"(", port = )" << port
                                 << R"(, listen = "0.0.0.0:)" << port << R"(", http = "0.0.0.0:)"
                                 << cluster.http_port(1) << "\" }]\n}\n";
   REQUIRE(cluster.start());
   CHECK(cluster.wait_log(1, "UNENCRYPTED"));
-  CHECK(cluster.wait_log(1, "link-bytes: 2097152 is below the minimum; using 4194304"));
-  CHECK(cluster.wait_log(1, "log-bytes: 1048576 is below the minimum; using 2097152"));
 
   http_client remote_http{{bridge, cluster.http_port(1)}};
   check_every_route(remote_http);

@@ -143,15 +143,24 @@ TEST_CASE("check_spec keeps a spec in which no field has its default") {
   }
 }
 
-TEST_CASE("check_spec replaces an invalid store-memory or move-bytes with the default and a warning") {
-  auto spec = spec_of(valid_text);
-  spec.limits.store_memory = 1;
-  spec.limits.move_bytes = 0;
-  const auto result = checked(check_spec(spec, known()));
-  CHECK((fields_of(result.limits) == fields_of(spec_limits{})));
-  REQUIRE(result.warnings.size() == 2);
-  CHECK(result.warnings[0].find("cluster.limits.move-bytes: 0 is out of range") != std::string::npos);
-  CHECK(result.warnings[1].find("cluster.limits.store-memory: 1 is out of range") != std::string::npos);
+TEST_CASE("check_spec refuses a limit just below its minimum") {
+  struct low_limit {
+    std::uint64_t spec_limits::*limit;
+    std::uint64_t mebibytes_min;
+    std::string key;
+  };
+  for (const auto& [limit, mebibytes_min, key] : {low_limit{&spec_limits::store_memory, 24, "store-memory"},
+                                                  low_limit{&spec_limits::move_bytes, 1, "move-bytes"},
+                                                  low_limit{&spec_limits::link_bytes, 4, "link-bytes"},
+                                                  low_limit{&spec_limits::log_bytes, 2, "log-bytes"}}) {
+    auto spec = spec_of(valid_text);
+    spec.limits.*limit = mebibytes_min << 20U;
+    CHECK(checked(check_spec(spec, known())).warnings.empty());
+    --(spec.limits.*limit);
+    const auto result = check_spec(spec, known());
+    REQUIRE_MESSAGE(std::holds_alternative<failure>(result), key);
+    CHECK(std::get<failure>(result).message.contains("cluster.limits." + key));
+  }
 }
 
 }  // namespace spec_check_test
