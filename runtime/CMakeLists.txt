@@ -13,7 +13,13 @@ add_executable(quorate_command cli/main.cpp)
 set_target_properties(quorate_command PROPERTIES OUTPUT_NAME quorate)
 target_link_libraries(quorate_command PRIVATE quorate::runtime_cli)
 install(TARGETS quorate_command RUNTIME DESTINATION bin COMPONENT node)
-install(FILES cli/quorate.1 node_runtime.1 DESTINATION share/man/man1 COMPONENT node)
+install(FILES node_runtime.1 DESTINATION share/man/man1 COMPONENT node)
+# The command prints its own man page, so it must be able to run on this machine.
+if(QUORATE_INSTALL AND (NOT CMAKE_CROSSCOMPILING OR CMAKE_CROSSCOMPILING_EMULATOR))
+  add_custom_command(TARGET quorate_command POST_BUILD
+    COMMAND quorate_command help --man > quorate.1 BYPRODUCTS quorate.1 VERBATIM)
+  install(FILES "${CMAKE_CURRENT_BINARY_DIR}/quorate.1" DESTINATION share/man/man1 COMPONENT node)
+endif()
 # The installed programs find the libraries that come with them here, wherever both are moved to. See also cmake/deb.cmake.
 # With INSTALL_RPATH, CMake would pad the built programs' path with empty entries, which mean the working directory.
 foreach(program IN ITEMS node_runtime quorate_command)

@@ -81,37 +81,45 @@ void add_backup_commands(command& root) {
   };
 
   auto& backup = root.add("backup", "Back up and restore the whole cluster, with all keyspaces",
-                          "quorate backup create backups");
-  backup.add(
-      "create", "Add a backup of all data at one moment to the target",
-      "quorate backup create s3://bucket/shop --key-file=backup.key --keep=7",
-      {target, key, keep.between(1),
-       wait("Wait this long for all shards; then save the available ones, and exit with 1").by_default("1m")},
-      run_backup_create);
+                          "quorate backup create backups")
+                     .with_details("list, verify and prune need no cluster.");
+  backup
+      .add("create", "Add a backup of all data at one moment to the target",
+           "quorate backup create s3://bucket/shop --key-file=backup.key --keep=7",
+           {target, key, keep.between(1),
+            wait("Wait this long for all shards; then save the available ones, and exit with 1")
+                .by_default("1m")},
+           run_backup_create)
+      .with_details("If shards are unavailable, it saves the rest as a partial backup and exits with 1. With "
+                    "--key-file, the backup is encrypted.");
   backup.add("list", "List the backups, the oldest first", "quorate backup list backups", {target, old_key},
              run_backup_list);
   backup.add("verify", "Read and check the newest backup, a keyspace's backup or a snapshot file",
              "quorate backup verify backups",
              {source, key, flag("--all", "Verify every backup in the target")}, run_backup_verify);
-  backup.add(
-      "prune", "Remove old backups, and what interrupted ones have left",
-      "quorate backup prune backups --keep=7",
-      {target, keep.required(),
-       text_value("--cluster", "Name or ID of the cluster, if the target has backups of several"),
-       text_value("--lineage", "ID of the lineage (default: the newest); --keep=0 removes all its backups"),
-       old_key, flag("--dry-run", "Only list what would be removed")},
-      run_backup_prune);
-  backup.add("restore", "Restore the keyspaces of a cluster that was started from a backup",
-             "quorate backup restore backups",
-             {source, key, text_value("--keyspace", "Restore only this keyspace, into any cluster"),
-              text_value("--as", "Give that keyspace this name"), restored_shards_option(),
-              flag("--paused", "Hold the actors' timers and messages until quorate actor resume"),
-              flag("--other-keyspace", "Allow its data in the unavailable shards of another keyspace"),
-              number_value("--replicas", "Replicas of each shard (default: the keyspace's)").between(1, 9),
-              flag("--yes", "Discard the writes of surviving replicas that have no majority"),
-              wait("Wait this long for nodes and until the shards serve; then exit with 4. 0: do not wait")
-                  .by_default("10m")},
-             run_backup_restore);
+  backup
+      .add("prune", "Remove old backups, and what interrupted ones have left",
+           "quorate backup prune backups --keep=7",
+           {target, keep.required(),
+            text_value("--cluster", "Name or ID of the cluster, if the target has backups of several"),
+            text_value("--lineage",
+                       "ID of the lineage (default: the newest); --keep=0 removes all its backups"),
+            old_key, flag("--dry-run", "Only list what would be removed")},
+           run_backup_prune)
+      .with_details("Each restore or forced recovery begins a new lineage, which never prunes another.");
+  backup
+      .add("restore", "Restore the keyspaces of a cluster that was started from a backup",
+           "quorate backup restore backups",
+           {source, key, text_value("--keyspace", "Restore only this keyspace, into any cluster"),
+            text_value("--as", "Give that keyspace this name"), restored_shards_option(),
+            flag("--paused", "Hold the actors' timers and messages until quorate actor resume"),
+            flag("--other-keyspace", "Allow its data in the unavailable shards of another keyspace"),
+            number_value("--replicas", "Replicas of each shard (default: the keyspace's)").between(1, 9),
+            flag("--yes", "Discard the writes of surviving replicas that have no majority"),
+            wait("Wait this long for nodes and until the shards serve; then exit with 4. 0: do not wait")
+                .by_default("10m")},
+           run_backup_restore)
+      .with_details("Start the nodes with --restore-if-empty first. Repeat the command to resume.");
   backup.add("key", "Create an encryption key", "quorate backup key backup.key",
              {text_value("file", "New file, or - for standard output").required(),
               flag("--show", "Only print the ID of an existing key")},

@@ -30,7 +30,7 @@ struct backup_manifest {
   };
 
   std::string keyspace;
-  std::string id;  ///< of the keyspace; empty if the backup or its nodes are older than version 0.3.0
+  std::string id;  ///< of the keyspace; empty in a backup made before version 0.3.0
   std::string machine;
   std::uint32_t replicas = 0;
   std::vector<shard> shards = {};

@@ -100,18 +100,20 @@ void add_cert_commands(command& root) {
                         {text_value("--dir", "Use this certificate directory").by_default("certs")});
   cert.add("init", "Create a CA and certificates for each node and the user admin",
            "quorate cert init prod n1@n1.example n2@n2.example n3@n3.example",
-           {cluster, text_value("nodes", node_help).required().repeated()}, run_cert);
+           {cluster, text_value("nodes", node_help).required().repeated()}, run_cert)
+      .with_details("It needs no cluster.");
   cert.add(
-      "ensure", "Create the CA and the certificates that are missing, and renew those that expire soon",
-      "quorate cert ensure prod n1@n1.example n2@n2.example n3@n3.example --user=backup",
-      {cluster, text_value("nodes", node_help).required().repeated(),
-       text_value("--user", "Include this user besides admin; may be repeated").repeated(),
-       parameter{"--renew-before", value_type::seconds, "Renew certificates that expire within this time"}
-           .by_default("120d")
-           .between(0, 315'360'000),
-       text_value("--nodes-dir", "Copy the nodes' files here, without the keys of the CA and the users"),
-       text_value("--secrets", "In a Kubernetes pod: use Secrets with this prefix instead of --dir")},
-      run_cert_ensure);
+          "ensure", "Create the CA and the certificates that are missing, and renew those that expire soon",
+          "quorate cert ensure prod n1@n1.example n2@n2.example n3@n3.example --user=backup",
+          {cluster, text_value("nodes", node_help).required().repeated(),
+           text_value("--user", "Include this user besides admin; may be repeated").repeated(),
+           parameter{"--renew-before", value_type::seconds, "Renew certificates that expire within this time"}
+               .by_default("120d")
+               .between(0, 315'360'000),
+           text_value("--nodes-dir", "Copy the nodes' files here, without the keys of the CA and the users"),
+           text_value("--secrets", "In a Kubernetes pod: use Secrets with this prefix instead of --dir")},
+          run_cert_ensure)
+      .with_details("It also renews those that lack a host or are revoked.");
   cert.add("node", "Issue a node certificate from the existing CA", "quorate cert node prod n4@n4.example",
            {cluster, text_value("names", node_help).required().repeated()}, run_cert);
   cert.add("user", "Issue a user certificate from the existing CA", "quorate cert user prod alice",

@@ -305,10 +305,12 @@ void add_cluster_commands(command& root) {
       flag("--force", "Proceed even if too few of the new members respond, or the old node still does");
   const auto option = text_value("--option", "Set an option, as NAME=VALUE; may be repeated").repeated();
 
-  root.add("status", "Show the cluster status as seen by one node", "quorate status", {}, run_status);
+  root.add("status", "Show the cluster status as seen by one node", "quorate status", {}, run_status)
+      .with_details("It includes the placement of keyspaces.");
   root.add("members", "List the nodes of the cluster briefly", "quorate members", {},
            [](const invocation& args) { return list_members(args, false); });
-  auto& member = root.add("member", "List, add, remove and replace nodes", "quorate member list");
+  auto& member = root.add("member", "List, add, remove and replace nodes", "quorate member list")
+                     .with_details("A change continues after --wait has expired.");
   member.add("list", "List the nodes with their roles and states", "quorate member list", {},
              [](const invocation& args) { return list_members(args, true); });
   member.add("latency", "Show the round trips between the members, and the lowest possible latency at each",

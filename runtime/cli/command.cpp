@@ -104,6 +104,26 @@ parameter parameter::one_of(std::string_view words) const {
   return changed(suggest(words), &parameter::is_closed);
 }
 
+std::string parameter::label() const {
+  if (is_closed) {
+    std::string words{suggestions};
+    std::ranges::replace(words, ' ', '|');
+    return words;
+  }
+  switch (type) {
+  case value_type::milliseconds:
+    return "MS";
+  case value_type::seconds:
+    return "SECONDS";
+  case value_type::bytes:
+    return "SIZE";
+  case value_type::text:
+    return "TEXT";
+  default:
+    return "N";
+  }
+}
+
 std::string parameter::checked(const std::string& value) const {
   const auto invalid = [&](const std::string& cause) {
     return std::invalid_argument{long_name() + ": \"" + value + "\" " + cause + " (see --help)"};
@@ -254,6 +274,11 @@ command& command::add_data(std::string_view child, std::string_view child_summar
   auto& added = add(child, child_summary, child_example, child_accepts, child_run);
   added.is_data_command = true;
   return added;
+}
+
+command& command::with_details(std::string_view text) {
+  details = text;
+  return *this;
 }
 
 std::vector<std::string> split_words(std::string_view text, std::string_view separators) {

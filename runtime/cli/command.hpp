@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Describes the subcommands. Parsing, help and shell completion are all derived from this description.
+// Describes the subcommands. Parsing, help, the man page and shell completion are all derived from this description.
 #pragma once
 
 #include "runtime/cli/asking.hpp"
@@ -47,6 +47,8 @@ struct parameter {
   /// The name without its short form.
   [[nodiscard]] std::string long_name() const { return std::string{name.substr(name.find(',') + 1)}; }
   [[nodiscard]] bool is_option() const { return name.starts_with('-'); }
+  /// The placeholder for its value in help texts, such as "MS" or "bash|zsh".
+  [[nodiscard]] std::string label() const;
   /// Returns a number in plain decimal form and a text unchanged. Throws std::invalid_argument.
   [[nodiscard]] std::string checked(const std::string& value) const;
 };
@@ -102,6 +104,7 @@ struct command {
   std::string_view alias = {};
   bool is_data_command = false;   ///< --keyspace and --shard select its data
   std::string_view heading = {};  ///< under which the parent's help lists it
+  std::string_view details = {};  ///< a paragraph that its own help and the man page add to the summary
 
   /// The reference is valid until the next call.
   command& add(std::string_view child, std::string_view child_summary, std::string_view child_example,
@@ -110,6 +113,8 @@ struct command {
   /// Adds a data command in the same way.
   command& add_data(std::string_view child, std::string_view child_summary, std::string_view child_example,
                     std::initializer_list<parameter> child_accepts, int (*child_run)(const invocation&));
+  /// Sets `details`, and returns this command.
+  command& with_details(std::string_view text);
 };
 
 /// Each of these adds one group of subcommands, and is defined in the file of the same name without "add_".

@@ -10,6 +10,7 @@
 #include <CLI/Formatter.hpp>
 
 #include <algorithm>
+#include <utility>
 
 namespace quorate::cli {
 
@@ -56,28 +57,21 @@ std::string unprotected(const std::string& word) {
   return word.substr(word.starts_with(literal_mark) ? 1 : 0);
 }
 
-std::string label_of(const parameter& p) {
-  if (p.is_closed) {
-    std::string words{p.suggestions};
-    std::ranges::replace(words, ' ', '|');
-    return words;
+/// Returns `text` in lines that fit a terminal, followed by an empty line; nothing if it is empty.
+std::string help_paragraph(std::string_view text) {
+  constexpr std::size_t columns_max = 80;
+  std::string lines;
+  std::string line;
+  for (const auto& word : split_words(text)) {
+    if (!line.empty() && line.size() + 1 + word.size() > columns_max)
+      lines.append(std::exchange(line, {})).append("\n");
+    line.append(line.empty() ? "" : " ").append(word);
   }
-  switch (p.type) {
-  case value_type::milliseconds:
-    return "MS";
-  case value_type::seconds:
-    return "SECONDS";
-  case value_type::bytes:
-    return "SIZE";
-  case value_type::text:
-    return "TEXT";
-  default:
-    return "N";
-  }
+  return line.empty() ? "" : lines + line + "\n\n";
 }
 
 void declare(CLI::App& app, const command& described) {
-  app.footer("Example:\n  " + std::string{described.example});
+  app.footer(help_paragraph(described.details) + "Example:\n  " + std::string{described.example});
   app.require_subcommand(described.run == nullptr ? 1 : 0, 1);
   for (const auto& p : described.accepts) {
     const std::string help{p.help};
@@ -86,7 +80,7 @@ void declare(CLI::App& app, const command& described) {
       continue;
     }
     auto* option = app.add_option(std::string{p.name}, CLI::callback_t{}, help);
-    option->type_name(label_of(p))->default_str(std::string{p.fallback})->required(p.is_required);
+    option->type_name(p.label())->default_str(std::string{p.fallback})->required(p.is_required);
     if (p.is_option())
       option->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
     else if (p.is_repeated)

@@ -38,17 +38,6 @@ std::string without_outcome(const std::string& message) {
   return message.substr(0, message.rfind("; the request may have been executed"));
 }
 
-/// Older nodes reject `skip`, and cut all shards or none. They are asked for that only if no endpoint is newer.
-reply post_cut(endpoints& cluster, const std::string& target, const std::string& skip) {
-  for (std::size_t tried = 0; !skip.empty() && tried < cluster.size(); ++tried) {
-    if (auto response = cluster.ask(cut_call("POST", target + "&skip=" + skip));
-        error_code_of(response) != "bad_parameter")
-      return response;
-    cluster.use_next();
-  }
-  return cluster.ask(cut_call("POST", target));
-}
-
 /// `was_reached`: the endpoints are known to be right, so it is worth waiting for a node that does not respond.
 std::string take_cut(const cut_request& wanted, bool was_reached) {
   // The node explains a timeout better than this client could, so it must give up first.
@@ -57,17 +46,17 @@ std::string take_cut(const cut_request& wanted, bool was_reached) {
   settings.timeout_ms = node_timeout_ms + 2'000;
   auto cluster = settings.cluster();
   cluster.cancel_on(wanted.cancel_descriptor);
-  const auto query =
-      parameters({{"keyspace", wanted.keyspace}, {"timeout_ms", std::to_string(node_timeout_ms)}});
   const auto deadline = steady_clock::now() + wanted.wait;
   std::string skip = wanted.keyspace.empty() ? "unused" : "";
   for (progress_line progress;;) {
     std::string why;
     try {
-      auto response = post_cut(cluster, "/cuts" + query, skip);
+      const auto query = parameters(
+          {{"keyspace", wanted.keyspace}, {"timeout_ms", std::to_string(node_timeout_ms)}, {"skip", skip}});
+      auto response = cluster.ask(cut_call("POST", "/cuts" + query));
       if (response.status == 200)
         return std::move(response.body);
-      if (const auto code = error_code_of(response); code == "not_spoken" || code == "not_found")
+      if (error_code_of(response) == "not_spoken")
         throw cuts_unsupported{
             "a backup of the whole cluster needs feature level 6; upgrade all nodes and run quorate "
             "level 6, or use quorate snapshot save and quorate keyspace backup"};

@@ -7,7 +7,7 @@
 
 namespace quorate::cli {
 
-/// The nodes or their feature level are too old.
+/// The feature level is too low.
 class cuts_unsupported : public std::runtime_error {
 public:
   using std::runtime_error::runtime_error;

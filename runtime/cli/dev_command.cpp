@@ -49,21 +49,23 @@ int run_dev(const invocation& args) try {
 }  // namespace
 
 void add_dev_command(command& root) {
-  root.add(
-      "dev", "Run a local cluster, without a config file, until Ctrl-C",
-      "quorate dev --program=build/shop --dir=dev-data",
-      {text_value("--program", "Run this program in place of node_runtime, create its actors' keyspaces, and "
-                               "restart the nodes one by one when it is rebuilt"),
-       text_value("--dir", "Keep the data in this directory (default: a temporary one, removed at the end)"),
-       flag("--reset", "First erase the cluster that --dir holds"),
-       number_value("--nodes", "Run this many nodes (default: 3)").between(1, 9),
-       number_value("--port", "Use HTTP ports from this one on (default: the first free ones from 8101)")
-           .between(1, 65'527),
-       text_value("--protocol", "Bootstrap with this consensus protocol")
-           .one_of("mencius paxos raft")
-           .by_default("mencius"),
-       flag("--tls", "Create certificates, and require TLS and a user")},
-      run_dev);
+  root.add("dev", "Run a local cluster, without a config file, until Ctrl-C",
+           "quorate dev --program=build/shop --dir=dev-data",
+           {text_value("--program",
+                       "Run this program in place of node_runtime, create its actors' keyspaces, and "
+                       "restart the nodes one by one when it is rebuilt"),
+            text_value("--dir",
+                       "Keep the data in this directory (default: a temporary one, removed at the end)"),
+            flag("--reset", "First erase the cluster that --dir holds"),
+            number_value("--nodes", "Run this many nodes (default: 3)").between(1, 9),
+            number_value("--port", "Use HTTP ports from this one on (default: the first free ones from 8101)")
+                .between(1, 65'527),
+            text_value("--protocol", "Bootstrap with this consensus protocol")
+                .one_of("mencius paxos raft")
+                .by_default("mencius"),
+            flag("--tls", "Create certificates, and require TLS and a user")},
+           run_dev)
+      .with_details("It prints how to connect.");
 }
 
 }  // namespace quorate::cli

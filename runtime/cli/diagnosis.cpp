@@ -8,6 +8,7 @@
 #include "runtime/cli/shard_diagnosis.hpp"
 
 #include <ctime>
+#include <ranges>
 
 namespace quorate::cli {
 
@@ -28,11 +29,6 @@ const json* entry_for(const json& view, const char* field, const std::string& va
   return nullptr;
 }
 
-/// Older nodes do not report their lineage.
-bool may_share_lineage(const json& one, const json& other) {
-  return !one.contains("lineage") || !other.contains("lineage") || one["lineage"] == other["lineage"];
-}
-
 struct reported_change {
   std::string text;
   std::string node;
@@ -41,17 +37,8 @@ struct reported_change {
 
 std::vector<reported_change> changes_in(const json& view) {
   std::vector<reported_change> changes;
-  const auto& steps = list_of(view, "change_steps");
-  for (const auto& change : list_of(view, "changes")) {
-    const auto text = change.is_string() ? change.get<std::string>() : change.dump();
-    if (const auto i = changes.size(); i < steps.size()) {
-      changes.push_back({text, text_of(steps[i], "node"), text_of(steps[i], "step") == "copying"});
-    } else {
-      // Nodes up to version 0.5 report only "VERB NODE: STEP, DETAIL".
-      const auto request = text.substr(0, text.find(':'));
-      changes.push_back({text, request.substr(request.rfind(' ') + 1), text.contains(": copying,")});
-    }
-  }
+  for (const auto& [text, step] : std::views::zip(list_of(view, "changes"), list_of(view, "change_steps")))
+    changes.push_back({text.get<std::string>(), text_of(step, "node"), text_of(step, "step") == "copying"});
   return changes;
 }
 
@@ -128,8 +115,7 @@ private:
       } else if (reference_ == nullptr || !report.view.value("founded", false)) {
         const auto* entry = reference_ == nullptr ? nullptr : entry_for(reference_->view, "name", name);
         add({"membership", name, name + " is not part of a cluster: " + text_of(report.view, "reason"),
-             // Nodes up to version 0.5 lack the field.
-             report.view.value("restoring", text_of(report.view, "reason").starts_with("restoring"))
+             report.view.value("restoring", false)
                  ? "Wait for the restore, and check that its target is available."
              : entry == nullptr ? "Start all configured members to bootstrap, or start it with --join."
              : !reference_->view.value("majority", false)
@@ -138,7 +124,7 @@ private:
                  ? "A node without a vote joins by itself with --join, once no shard needs its old disk."
                  : "If its data directory is new, run quorate member replace " + name + "."});
       } else if (entry_for(reference_->view, "disk", text_of(report.view, "disk")) != nullptr &&
-                 may_share_lineage(reference_->view, report.view)) {
+                 text_of(reference_->view, "lineage") == text_of(report.view, "lineage")) {
         nodes_.push_back(&report);
       } else if (!histories_differ(reference_->view, report.view)) {
         add({"membership", name,
@@ -199,10 +185,6 @@ private:
   /// The reports are not simultaneous, so each is compared only with itself.
   void check_lag(const node_report& source) {
     check_pace(source.name(), source.view.at("log"));
-    // Older nodes report only batches.
-    const auto batches_max = limits_.lag_batches == UINT64_MAX && !source.view.at("log").contains("pace")
-                                 ? 1'000
-                                 : limits_.lag_batches;
     std::map<std::string, std::uint64_t> applied{{source.name(), count_in(source.view.at("log"), "applied")}};
     auto newest = applied.begin()->second;
     for (const auto& member : list_of(source.view, "members")) {
@@ -215,7 +197,7 @@ private:
         applied.emplace(name, index);
     }
     for (const auto& [name, index] : applied)
-      if (newest - index > batches_max)
+      if (newest - index > limits_.lag_batches)
         add({"lag", name, name + " is " + std::to_string(newest - index) + " batches behind",
              "It catches up by itself. If the gap does not shrink, check its disk, CPU and network."});
   }

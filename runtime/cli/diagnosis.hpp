@@ -18,7 +18,7 @@ struct finding {
 };
 
 struct diagnosis_limits {
-  std::uint64_t lag_batches = 0;              ///< UINT64_MAX: no limit for nodes that measure lag in seconds
+  std::uint64_t lag_batches = 0;              ///< UINT64_MAX: no limit
   std::int64_t certificates_valid_until = 0;  ///< in seconds since 1970
 };
 

@@ -41,7 +41,7 @@ void check_access(common settings, const node_report& node, std::vector<finding>
          "quorate access mode users."});
   if (!node.view.value("majority", false))
     return;
-  // Older nodes and other roles get an error.
+  // A user without the permission gets an error.
   const auto overview = to.ask({"GET", "/access", {}, {}, false, repetition::no_retry});
   const auto page = overview.status == 200 ? parse_object(overview.body) : json::object();
   for (const auto& warning : list_of(page, "warnings"))

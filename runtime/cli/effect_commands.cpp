@@ -334,8 +334,10 @@ void add_effect_commands(command& actor) {
   const auto id = number_value("id", "ID in the listing");
   const auto all = flag("--all", "All of them instead of one ID");
   const auto name = text_value("actor", "Name of the actor").required();
-  actor.add_data("backlog", "Count pending timers and messages, retained events and dead letters",
-                 "quorate actor backlog", {}, run_actor_backlog);
+  actor
+      .add_data("backlog", "Count pending timers and messages, retained events and dead letters",
+                "quorate actor backlog", {}, run_actor_backlog)
+      .with_details("It covers group 0, or each shard of --keyspace.");
   actor
       .add_data("timers", "List the pending timers", "quorate actor timers --keyspace=orders",
                 {of_actor, of_key, limit}, run_list_timers)
@@ -387,9 +389,11 @@ void add_effect_commands(command& actor) {
                  "quorate actor pause --keyspace=orders", {}, run_pause_actors);
   actor.add_data("resume", "Let timers and messages run again; print the number of changed groups",
                  "quorate actor resume --keyspace=orders", {}, run_resume_actors);
-  actor.add_data("reset-time",
-                 "Set the actors' time back to the members' clocks; print the number of changed groups",
-                 "quorate actor reset-time --keyspace=orders", {}, run_reset_time);
+  actor
+      .add_data("reset-time",
+                "Set the actors' time back to the members' clocks; print the number of changed groups",
+                "quorate actor reset-time --keyspace=orders", {}, run_reset_time)
+      .with_details("Use it after those clocks were ahead.");
 }
 
 }  // namespace quorate::cli

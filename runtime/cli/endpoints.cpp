@@ -46,7 +46,7 @@ bool is_transient(unsigned status) {
 }
 
 /// Whether a rejection also holds for an earlier attempt whose outcome is unknown. That is so if the state
-/// machine gave it under the same idempotency key. Older nodes ignore the key on /access.
+/// machine gave it under the same idempotency key. Below feature level 4, /access ignores the key.
 bool covers_earlier_attempts(const request& sent, unsigned status) {
   return sent.fields.contains("Idempotency-Key") && !sent.target.starts_with("/access") &&
          (status == 400 || status == 404 || status == 409 || status == 410 || status == 412 || status == 416);
@@ -60,18 +60,6 @@ std::string summary_of(const http_client::response& r) {
       return message->get<std::string>();
   }
   return "HTTP status " + std::to_string(r.status);
-}
-
-/// A node before version 0.5 refuses the count that follows a shard's number. It has no split keyspaces, so this
-/// removes the count from `target`. Returns whether it did.
-bool omit_refused_shard_count(const http_client::response& got, std::string& target) {
-  const auto at = target.find("&shards=");
-  if (got.status != 400 || at == std::string::npos ||
-      target.compare(target.find_last_of("?&", at - 1) + 1, 6, "shard=") != 0 ||
-      got.body.find(R"(\"shards\" is not supported)") == std::string::npos)
-    return false;
-  target.erase(at, target.find('&', at + 1) - at);
-  return true;
 }
 
 }  // namespace
@@ -106,12 +94,6 @@ void credentials::add(const http_client::credentials& more) {
 
 void credentials::read(const std::string& file) {
   add(http_client::read_curl_config(file));
-}
-
-void credentials::use_password(const std::string& user) {
-  if (user.find(':') == std::string::npos)
-    throw std::invalid_argument{"credentials must have the form user:password"};
-  add({.user = user});
 }
 
 /// The last failure of each node.
@@ -187,21 +169,17 @@ http_client::result endpoints::attempt(const request& what, http_client::limits 
   auto& node = nodes_[current_];
   within.connect = nodes_.size() == 1 ? timeout_ : for_one();
   within.cancel_descriptor = cancel_descriptor_;
-  auto target = what.target;
   for (;;) {
     const auto secure = uses_tls(node, who_);
     if (!open_)
       open_ = std::make_unique<http_client::connection>(node, secure ? tls_ : nullptr);
-    http_client::request out{what.method, target, what.body, what.fields};
+    http_client::request out{what.method, what.target, what.body, what.fields};
     http_client::ask_for_built_in(out);
     if (!who_.authorization.empty() && (secure || !who_.optional_on_loopback))
       out.fields["Authorization"] = who_.authorization;
     if (!traceparent_.empty())
       out.fields["traceparent"] = traceparent_;
     auto result = open_->send(out, within, sink);
-    if (const auto* got = std::get_if<http_client::response>(&result);
-        got != nullptr && omit_refused_shard_count(*got, target))
-      continue;
     const auto* error = std::get_if<http_client::error>(&result);
     if (error != nullptr && error->cause == http_client::error::kind::cancelled)
       throw cancelled{};

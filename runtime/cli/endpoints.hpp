@@ -58,8 +58,6 @@ struct credentials {
   void add(const http_client::credentials& more);
   /// Reads "cacert", "cert", "key", "user" and "oauth2-bearer" of a configuration file of curl's. Throws std::invalid_argument.
   void read(const std::string& file);
-  /// "alice:secret".
-  void use_password(const std::string& user);
 };
 
 /// Nobody has answered; the message says of each endpoint why.

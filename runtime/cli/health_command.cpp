@@ -18,9 +18,6 @@ std::string probe_node(const common& settings, const std::string& target, std::s
   try {
     auto node = settings.cluster();
     const auto response = node.ask({"GET", target, {}, {}, false, repetition::no_retry});
-    // A node before version 0.3.0 refuses the parameter, and knows nothing of its shards' readiness.
-    if (response.status == 400 && target.starts_with("/readyz?shards"))
-      return "this version cannot check its shards; use --no-shards, and quorate doctor";
     if (response.status != 200)
       return refused{response}.what();
     // The etcd port responds with plain text.
@@ -73,14 +70,16 @@ int run_health(const invocation& args) {
 }  // namespace
 
 void add_health_command(command& root) {
-  root.add(
-      "health", "Check that each endpoint is ready and has caught up on its shards; exits with 1 if not",
-      "quorate health --wait=10m",
-      {flag("--live", "Check only that the process responds, as a liveness probe"),
-       flag("--no-shards", "Do not check the node's shard replicas"),
-       flag("--restored", "Also fail while any shard waits to be restored or recovered"),
-       duration_value("--wait", "Keep checking for this long").by_default("0").between(0, 31'536'000'000)},
-      run_health);
+  root.add("health", "Check that each endpoint is ready and has caught up on its shards; exits with 1 if not",
+           "quorate health --wait=10m",
+           {flag("--live", "Check only that the process responds, as a liveness probe"),
+            flag("--no-shards", "Do not check the node's shard replicas"),
+            flag("--restored", "Also fail while any shard waits to be restored or recovered"),
+            duration_value("--wait", "Keep checking for this long")
+                .by_default("0")
+                .between(0, 31'536'000'000)},
+           run_health)
+      .with_details("A node that has not finished joining fails the check.");
 }
 
 }  // namespace quorate::cli

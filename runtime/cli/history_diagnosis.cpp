@@ -58,7 +58,7 @@ using history_table = std::map<std::string, reported_history>;
 
 std::string how_to_keep(const reported_history& kept, const history_table& all) {
   if (kept.furthest == nullptr)
-    return "Add its nodes to --endpoints. Nodes before version 0.4.0 do not describe their history.";
+    return "Add its nodes to --endpoints.";
   std::vector<std::string> returning;
   std::vector<std::string> renewed;
   for (const auto& [id, other] : all)

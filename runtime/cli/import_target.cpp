@@ -96,7 +96,7 @@ void import_target::refresh() {
     throw refused{response};
   if (response.status != 200 || !state_.ParseFromString(response.body) || state_.revision() < 1)
     throw std::runtime_error{cluster_.current() + " cannot import: check that it is the HTTP port of a node "
-                                                  "of this version that runs the key-value store"};
+                                                  "that runs the key-value store"};
 }
 
 void import_target::check(const reply& response) {

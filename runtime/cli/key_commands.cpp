@@ -150,7 +150,8 @@ void add_key_commands(command& root) {
   root.add_data("del", "Delete a key and print the number of keys deleted", "quorate del --prefix sessions/",
                 {key, flag("--prefix", "Delete all keys with this prefix"), if_revision}, run_del);
   root.add_data("incr", "Add to an integer value and print the result", "quorate incr visits 5",
-                {key, parameter{"by", value_type::integer, "Amount to add"}.by_default("1")}, run_incr);
+                {key, parameter{"by", value_type::integer, "Amount to add"}.by_default("1")}, run_incr)
+      .with_details("The value is a 64-bit integer. A negative amount must follow --.");
   root.add_data("scan", "List keys and values in key order", "quorate scan config/ --limit=10",
                 {text_value("prefix", "List only keys with this prefix"),
                  text_value("--from", "Start at this key (inclusive)"),
@@ -162,14 +163,17 @@ void add_key_commands(command& root) {
                 R"(quorate txn '{"success":[{"put":{"key":"a","value":"1"}},{"delete":{"key":"b"}}]}')",
                 {text_value("transaction", "JSON, or - for standard input").required()}, run_txn);
   root.add_data(
-      "watch", "Stream changes to keys, one per line", "quorate watch config/",
-      {text_value("prefix", "Watch only keys with this prefix"), text_value("--key", "Watch only this key"),
-       number_value("--from", "Start at this revision (default: new changes only)").between(1),
-       flag("--previous", "Include previous values (with --json)"),
-       text_value("--cursor-file",
-                  "In a keyspace: resume from this file if it exists, and keep the position in it"),
-       flag("--print-cursor", "In a keyspace: print the current position for --cursor-file, and exit")},
-      run_watch);
+          "watch", "Stream changes to keys, one per line", "quorate watch config/",
+          {text_value("prefix", "Watch only keys with this prefix"),
+           text_value("--key", "Watch only this key"),
+           number_value("--from", "Start at this revision (default: new changes only)").between(1),
+           flag("--previous", "Include previous values (with --json)"),
+           text_value("--cursor-file",
+                      "In a keyspace: resume from this file if it exists, and keep the position in it"),
+           flag("--print-cursor", "In a keyspace: print the current position for --cursor-file, and exit")},
+          run_watch)
+      .with_details("It runs until it is interrupted, and resumes on another node automatically. In a "
+                    "keyspace, it watches all shards.");
   root.add_data("compact", "Discard the key history before a revision", "quorate compact 1000",
                 {number_value("revision", "Oldest revision to retain").required()}, run_compact);
   root.add_data("history", "Show the size of the key history, or set its retention limits",

@@ -117,12 +117,14 @@ void delete_prefix_in_group(const common& c, endpoints& to, const std::string& p
   }
 }
 
-/// Returns the keyspace's number of shards, or an empty string if the node is too old to tell it, or to split.
+/// Returns the keyspace's number of shards. Throws `refused`.
 std::string shard_count_of(common c, endpoints& to) {
   c.shard.clear();
   // This refusal describes the keyspace. GET /keyspaces/NAME would need the permission `observe`.
   const auto response = to.ask({"GET", c.scoped("/watch")});
-  return error_code_of(response) == "cross_shard" ? text_of(parse_object(response.body), "shards") : "";
+  if (error_code_of(response) != "cross_shard")
+    throw refused{response};
+  return std::to_string(parse_object(response.body).at("shards").get<std::uint32_t>());
 }
 
 }  // namespace
@@ -145,16 +147,9 @@ std::uint64_t delete_prefix(const common& c, const std::string& prefix) {
     follow_splits(scope, delete_in);
     return deleted;
   }
-  // Without a count, this goes on until a shard is refused.
   for (std::uint32_t shard = 0; std::to_string(shard) != scope.shards; ++shard) {
     scope.shard = std::to_string(shard);
-    try {
-      follow_splits(scope, delete_in);
-    } catch (const refused& e) {
-      if (shard == 0 || e.error != "bad_parameter" || !scope.shards.empty())
-        throw;
-      break;
-    }
+    follow_splits(scope, delete_in);
   }
   return deleted;
 }

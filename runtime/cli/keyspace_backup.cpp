@@ -74,7 +74,7 @@ struct keyspace_draft {
   }
 };
 
-/// Returns false if the cluster is too old for cuts.
+/// Returns false if the feature level is too low for cuts.
 bool save_at_one_moment(const common& settings, keyspace_draft& draft) {
   const caught_signals signals;
   const auto place = backups::open_directory_target(draft.directory);
@@ -195,13 +195,15 @@ int run_keyspace_backup(const invocation& args) {
 }  // namespace
 
 void add_keyspace_backup_commands(command& keyspace) {
-  keyspace.add("backup", "Save a verified snapshot of each shard, and a manifest, in a directory",
-               "quorate keyspace backup users backups/users",
-               {text_value("name", "Name of the keyspace").required(),
-                text_value("directory", "Directory of the backup").required(),
-                flag("--local",
-                     "Take each shard's most advanced replica, which may be stale, even without a majority")},
-               run_keyspace_backup);
+  keyspace
+      .add("backup", "Save a verified snapshot of each shard, and a manifest, in a directory",
+           "quorate keyspace backup users backups/users",
+           {text_value("name", "Name of the keyspace").required(),
+            text_value("directory", "Directory of the backup").required(),
+            flag("--local",
+                 "Take each shard's most advanced replica, which may be stale, even without a majority")},
+           run_keyspace_backup)
+      .with_details("All shards are saved at one moment, unless --local is given.");
   add_keyspace_restore_commands(keyspace);
 }
 

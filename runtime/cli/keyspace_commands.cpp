@@ -292,22 +292,26 @@ void add_keyspace_commands(command& root) {
 
   auto& keyspace = root.add("keyspace", "Manage keyspaces, which spread their shards over the nodes",
                             "quorate keyspace list");
-  keyspace.add(
-      "create", "Create a keyspace, or change the replicas or the protocol of an existing one",
-      "quorate keyspace create users --shards=12 --replicas=3",
-      {name,
-       text_value("--shards", "Number of shards, or auto to split as the cluster grows (default: 12)")
-           .suggest("auto"),
-       number_value("--replicas", "Number of nodes that hold each shard (default: 3)").between(1, 9),
-       text_value("--machine", "State machine (default: key_value)").suggest("key_value append_log services"),
-       text_value("--protocol", "Consensus protocol (default: the cluster's)").suggest("mencius paxos raft"),
-       until_stable},
-      run_keyspace_create);
+  keyspace
+      .add("create", "Create a keyspace, or change the replicas or the protocol of an existing one",
+           "quorate keyspace create users --shards=12 --replicas=3",
+           {name,
+            text_value("--shards", "Number of shards, or auto to split as the cluster grows (default: 12)")
+                .suggest("auto"),
+            number_value("--replicas", "Number of nodes that hold each shard (default: 3)").between(1, 9),
+            text_value("--machine", "State machine (default: key_value)")
+                .suggest("key_value append_log services"),
+            text_value("--protocol", "Consensus protocol (default: the cluster's)")
+                .suggest("mencius paxos raft"),
+            until_stable},
+           run_keyspace_create)
+      .with_details("With --shards=auto, it begins with one shard per node, and splits by itself.");
   keyspace.add("list", "List the keyspaces", "quorate keyspace list", {}, run_keyspace_list);
-  keyspace.add("show", "Show the state, nodes, size and write rate of each shard",
-               "quorate keyspace show users --key='{alice}/cart'",
-               {name, text_value("--key", "Show only the shard of this key"), until_stable},
-               run_keyspace_show);
+  keyspace
+      .add("show", "Show the state, nodes, size and write rate of each shard",
+           "quorate keyspace show users --key='{alice}/cart'",
+           {name, text_value("--key", "Show only the shard of this key"), until_stable}, run_keyspace_show)
+      .with_details("It also shows what a move waits for.");
   keyspace.add("split", "Give a keyspace more shards while it serves",
                "quorate keyspace split users --shards=24 --wait",
                {name,
@@ -317,12 +321,14 @@ void add_keyspace_commands(command& root) {
                 flag("--force", "Split even if that stops workers that state no shard count"),
                 flag("--cancel", "Give up the doublings that have not begun")},
                run_keyspace_split);
-  keyspace.add("drop", "Delete a keyspace and all its data; asks first only with -i",
-               "quorate keyspace drop -i users",
-               {name, wait("Wait this long for all shards to end; then exit with 4").by_default("10m"),
-                flag("--force", "Do not wait for the shards to end, for example if one has no majority"),
-                flag("-i,--interactive", "Describe the keyspace, and ask for its name before deleting it")},
-               run_keyspace_drop);
+  keyspace
+      .add("drop", "Delete a keyspace and all its data; asks first only with -i",
+           "quorate keyspace drop -i users",
+           {name, wait("Wait this long for all shards to end; then exit with 4").by_default("10m"),
+            flag("--force", "Do not wait for the shards to end, for example if one has no majority"),
+            flag("-i,--interactive", "Describe the keyspace, and ask for its name before deleting it")},
+           run_keyspace_drop)
+      .with_details("It waits until the keyspace's shards have ended.");
   add_keyspace_backup_commands(keyspace);
 }
 

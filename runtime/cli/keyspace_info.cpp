@@ -36,19 +36,6 @@ split_info split_in(const nlohmann::json& keyspace) {
           keyspace.value("split_refusal", "")};
 }
 
-/// Nodes up to version 0.5 say this only in words.
-void read_wait(const nlohmann::json& shard, shard_info& out) {
-  if (shard.contains("waits_for")) {
-    out.waits_for = shard_wait_named(text_of(shard, "waits_for"));
-    out.restoring = shard.value("restoring", false);
-    out.lost = shard.value("lost", false);
-  } else {
-    out.waits_for = wait_in_released_text(out.why);
-    out.restoring = out.why.starts_with(restoring_words);
-    out.lost = out.why.contains("forced recovery");
-  }
-}
-
 bool is_impaired(const replica_info& replica) {
   return replica.member && replica.state != "serving" && replica.state != "starting";
 }
@@ -174,8 +161,10 @@ keyspace_info parse_keyspace(const nlohmann::json& keyspace) {
                           .writes_per_second = figure_in(shard, "writes_per_second"),
                           .busy_percent = shard.value("busy_percent", 0U),
                           .taking_over = shard.value("taking_over", false),
-                          .pruning = shard.value("pruning", false)});
-    read_wait(shard, out.shards.back());
+                          .pruning = shard.value("pruning", false),
+                          .waits_for = shard_wait_named(text_of(shard, "waits_for")),
+                          .restoring = shard.value("restoring", false),
+                          .lost = shard.value("lost", false)});
   }
   return out;
 }

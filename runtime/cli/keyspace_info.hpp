@@ -24,7 +24,7 @@ struct shard_info {
   std::vector<std::string> target;
   std::string why;  ///< what the shard waits for; empty if nothing
   bool available = true;
-  std::vector<replica_info> replicas = {};  ///< empty from a node before version 0.3.0
+  std::vector<replica_info> replicas = {};
   std::optional<std::uint64_t> bytes = std::nullopt;
   std::optional<std::uint64_t> keys = std::nullopt;
   std::optional<std::uint64_t> writes_per_second = std::nullopt;
@@ -100,7 +100,7 @@ struct waiting_keyspace_info {
 [[nodiscard]] std::vector<waiting_keyspace_info> parse_waiting_keyspaces(const nlohmann::json& listing);
 
 /// Returns GET /keyspaces as the current endpoint sees it, without needing a majority. The object is empty if
-/// that node cannot tell, as those of older releases. Throws `unreachable`.
+/// that node cannot tell, or the user may not ask. Throws `unreachable`.
 [[nodiscard]] nlohmann::json local_keyspaces(endpoints& node);
 
 /// Describes what keeps replicas on `node`, or returns an empty string if it has none.

@@ -54,10 +54,8 @@ watched_keyspace place_cursor(const common& c, const std::string& prefix, keyspa
     if (const auto again = to.ask({"GET", c.scoped("/watch?shards=" + std::to_string(cursor.shards()))});
         error_code_of(again) == "cross_shard")
       body = parse_object(again.body);
-  watched_keyspace keyspace{text_of(body, "keyspace_id"), body.value("shards", 0U)};
-  if (keyspace.id.empty() || keyspace.shards == 0)
-    throw std::runtime_error{
-        "the nodes run a release that cannot watch a whole keyspace; upgrade them, or use --shard=N"};
+  watched_keyspace keyspace{body.at("keyspace_id").get<std::string>(),
+                            body.at("shards").get<std::uint32_t>()};
   const std::uint64_t id = std::strtoull(keyspace.id.c_str(), nullptr, 16);
   if (cursor.empty()) {
     std::vector<std::int64_t> revisions;

@@ -79,7 +79,11 @@ int run_lock_or_election(const invocation& args, bool election) {
 void add_lease_commands(command& root) {
   const auto id = number_value("id", "Lease ID").required();
   const auto key = text_value("--key", "With --keyspace: a key that has the lease's tag, such as {alice}/");
-  auto& lease = root.add("lease", "Grant, renew, revoke and list leases", "quorate lease list");
+  auto& lease =
+      root.add("lease", "Grant, renew, revoke and list leases", "quorate lease list")
+          .with_details(
+              "A lease expires unless it is renewed, and its keys are then deleted. With --keyspace, a lease "
+              "holds the keys of one tag, which each command names with --key; list can omit it.");
   lease.add_data(
       "grant", "Create a lease and print its ID", "quorate lease grant 30s",
       {duration_value("ttl", "Time to live, in milliseconds or with a unit; at least 2s is granted")
@@ -107,7 +111,11 @@ void add_lease_commands(command& root) {
   const auto etcd = flag("--etcd", "Contend with etcd's clients, such as etcdctl, through keys below NAME/");
   root.add_data("lock", "Run a program while holding a lock: lock NAME -- PROGRAM...",
                 "quorate lock backup -- ./backup.sh --full", {name, program.required(), ttl, wait, etcd},
-                [](const invocation& args) { return run_lock_or_election(args, false); });
+                [](const invocation& args) { return run_lock_or_election(args, false); })
+      .with_details("The exit code is the program's. If the lock is lost, or cannot be renewed in time, the "
+                    "program and its descendants are terminated and the exit code is 1. The fencing token is "
+                    "higher for each later holder. The lock is the key NAME, which does not exclude etcd's "
+                    "clients; --etcd takes their lock instead, as etcdctl lock does.");
   root.add_data(
       "elect", "Campaign in an election, and lead until stopped or until a program exits",
       "quorate elect scheduler \"$HOSTNAME\" -- ./scheduler",

@@ -96,17 +96,4 @@ int hold_lock(const common& c, const lock_options& options) {
                  : hold_until_signal(lock, options, signals);
 }
 
-int run_locked(const common& c, const std::string& name, std::uint64_t ttl_ms,
-               std::vector<std::string> words) {
-  if (!words.empty() && words.front() == "--")
-    words.erase(words.begin());
-  if (words.empty())
-    throw std::invalid_argument{"no program to run was given"};
-  return hold_lock(c, {name, "held", milliseconds{ttl_ms}, std::move(words)});
-}
-
-int stand_for(const common& c, const std::string& name, const std::string& value, std::uint64_t ttl_ms) {
-  return hold_lock(c, {name, value, milliseconds{ttl_ms}, {}, true});
-}
-
 }  // namespace quorate::cli

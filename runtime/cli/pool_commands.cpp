@@ -132,11 +132,13 @@ void add_pool_commands(command& root) {
             text_value("body", "The message as JSON, or - for standard input (default: {})"),
             flag("--broadcast", "Call one instance on each of the pool's nodes; fail if any call fails"),
             flag("--cancel-on-exit", "Cancel the call if this command is interrupted")},
-           run_pool_call);
+           run_pool_call)
+      .with_details("A call that may have run is never repeated.");
   pool.add_data("reset-fences",
                 "Make actors forget a singleton's highest token; print the number of changed groups",
                 "quorate pool reset-fences billing --keyspace=orders",
-                {text_value("singleton", "Name of the singleton").required()}, run_reset_fences);
+                {text_value("singleton", "Name of the singleton").required()}, run_reset_fences)
+      .with_details("It applies to the actors outside keyspaces, or to those of --keyspace.");
 }
 
 }  // namespace quorate::cli

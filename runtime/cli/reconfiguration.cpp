@@ -96,7 +96,7 @@ request resumable_change(const invocation& args, request change) {
   change.target.append(change.target.contains('?') ? "&" : "?")
       .append("timeout_ms=")
       .append(std::to_string(slice));
-  // Repeating a change resumes it. That is also the only way to follow it on nodes that report no change ID.
+  // Repeating a change resumes it. That is also how it is followed after its node has restarted.
   change.repeat = repetition::harmless;
   change.long_answer = true;
   return change;

@@ -129,8 +129,7 @@ public:
     if (node.view.contains("shard_capacity"))
       if (const auto why = text_of(node.view.at("shard_capacity"), "why"); !why.empty())
         warn("shard_capacity", name, name + " " + why,
-             // Nodes up to version 0.5 lack the field.
-             node.view.at("shard_capacity").value("lacks_open_files", why.contains("ulimit"))
+             node.view.at("shard_capacity").value("lacks_open_files", false)
                  ? "Raise its limit on open files and restart it, or add nodes."
                  : "Free or enlarge its disk, or add nodes.");
     if (const auto kept =
@@ -175,22 +174,19 @@ private:
     }
   }
 
-  /// The members with their states. A node before version 0.3.0 reports none, so only reachability counts.
-  [[nodiscard]] std::vector<replica_info> members_of(const shard_info& shard) const {
+  /// The members with their states.
+  [[nodiscard]] static std::vector<replica_info> members_of(const shard_info& shard) {
     std::vector<replica_info> members;
     std::ranges::copy_if(shard.replicas, std::back_inserter(members), &replica_info::member);
-    if (shard.replicas.empty())
-      for (const auto& node : shard.members)
-        members.push_back({node, true, up_.contains(node) ? "serving" : "unreachable"});
     return members;
   }
 
   /// Whether a majority of the shard's members serves after so many more failures.
-  [[nodiscard]] bool survives(const shard_info& shard, std::ptrdiff_t failures) const {
+  [[nodiscard]] static bool survives(const shard_info& shard, std::ptrdiff_t failures) {
+    if (failures == 0)
+      return shard.available;
     const auto members = members_of(shard);
     const auto serving = std::ranges::count(members, "serving", &replica_info::state);
-    if (failures == 0 && !shard.replicas.empty())
-      return shard.available;
     return shard.available && 2 * (serving - failures) > std::ssize(members);
   }
 

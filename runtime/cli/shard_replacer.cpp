@@ -17,7 +17,7 @@ namespace {
 using nlohmann::json;
 
 constexpr std::size_t upload_piece_bytes = 1024 * 1024;
-/// An older node reads the whole upload before it responds to the restore request.
+/// A node finishes storing and verifying the upload before it responds to the restore request.
 constexpr std::uint64_t verified_bytes_per_ms = 5'000;
 
 std::vector<node_report> serving_nodes(std::vector<node_report> nodes) {
@@ -153,12 +153,9 @@ void shard_replacer::replace_at(const node_report& node, std::uint32_t shard, co
     discard_upload(patient, upload);
     throw;
   }
-  // Older nodes reject the parameter.
-  const auto knows_ids = std::ranges::any_of(list_of(node.keyspace_listing, "keyspaces"),
-                                             [](const json& one) { return one.contains("id"); });
   const auto query = parameters({{"upload", id},
                                  {"replicas", std::to_string(replicas)},
-                                 {"into", keyspace_ && knows_ids ? keyspace_->id : ""},
+                                 {"into", keyspace_ ? keyspace_->id : ""},
                                  {"paused", args_.has("--paused") ? "true" : ""},
                                  {"shard", content.shards != 0 ? std::to_string(shard) : ""},
                                  {"shards", content.shards != 0 ? std::to_string(content.shards) : ""},

@@ -16,15 +16,6 @@ using nlohmann::json;
 
 constexpr int shard_surveys_max = 3;
 
-/// The highest group of which a node's GET /cluster lists a replica for the shard. Later groups have higher IDs.
-std::uint32_t newest_group_in(const json& view, const std::string& keyspace, std::uint32_t shard) {
-  std::uint32_t newest = 0;
-  for (const auto& replica : list_of(view, "shards"))
-    if (text_of(replica, "keyspace") == keyspace && text_of(replica, "shard") == std::to_string(shard))
-      newest = std::max(newest, replica.value("group", std::uint32_t{0}));
-  return newest;
-}
-
 }  // namespace
 
 keyspace_layout keyspace_layout::parse(const json& keyspace) {
@@ -32,10 +23,9 @@ keyspace_layout keyspace_layout::parse(const json& keyspace) {
       parse_keyspace(keyspace), keyspace.value("id", ""), keyspace.value("restored_from", ""), {}};
   for (const auto& one : list_of(keyspace, "shards")) {
     const auto lost = one.value("lost", false);
-    out.shards.push_back(
-        {one.contains("group") ? std::optional{one["group"].get<std::uint32_t>()} : std::nullopt, lost,
-         one.value("restoring", false), lost || one.value("restorable", !one.value("available", true)),
-         one.value("parent", std::uint32_t{0})});
+    out.shards.push_back({one.value("group", std::uint32_t{0}), lost, one.value("restoring", false),
+                          lost || one.value("restorable", !one.value("available", true)),
+                          one.value("parent", std::uint32_t{0})});
   }
   for (const auto& one : list_of(keyspace, "ancestors"))
     out.ancestors.push_back({one.value("group", 0U), one.value("shard", 0U), one.value("shards", 0U)});
@@ -82,18 +72,12 @@ shard_sources::shard_sources(common settings, keyspace_layout layout, std::vecto
 }
 
 std::uint32_t shard_sources::find_group(std::uint32_t shard) const {
-  const auto stated = layout_.shards[shard].group;
-  auto group = stated.value_or(0);
-  const auto& members = layout_.info.shards[shard].members;
-  for (const auto& node : nodes_) {
-    if (!stated && std::ranges::find(members, node.name()) != members.end())
-      group = std::max(group, newest_group_in(node.view, layout_.info.name, shard));
-    // The node of another history may know a shard of this keyspace that the map lacks.
+  auto group = layout_.shards[shard].group;
+  // The node of another history may know a shard of this keyspace that the map lacks.
+  for (const auto& node : nodes_)
     for (const auto& other : list_of(node.keyspace_listing, "keyspaces"))
-      if (stated && group == 0 && text_of(other, "id") == layout_.id &&
-          shard < list_of(other, "shards").size())
+      if (group == 0 && text_of(other, "id") == layout_.id && shard < list_of(other, "shards").size())
         group = list_of(other, "shards")[shard].value("group", std::uint32_t{0});
-  }
   return group;
 }
 
@@ -170,11 +154,7 @@ json shard_sources::download(const node_report& node, std::uint32_t shard, const
                                  {"shards", std::to_string(origin.shards)},
                                  {"consistency", local_ ? "local" : ""}});
   auto summary = download_snapshot(from, keyspace_path(name) + "/snapshot" + query, file);
-  // An older node does not say which group it has sent. But a group that it has replaced does not come back.
-  const auto sent = summary.contains("group")
-                        ? summary["group"].get<std::uint32_t>()
-                        : newest_group_in(parse_object(ask(from, {"GET", "/cluster"}).body), name, shard);
-  if (sent != origin.group)
+  if (summary.value("group", std::uint32_t{0}) != origin.group)
     throw std::runtime_error{"the keyspace has been dropped or restored since this command began"};
   file.commit();
   return summary;

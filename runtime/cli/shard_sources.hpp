@@ -11,8 +11,7 @@ namespace quorate::cli {
 /// A keyspace with what identifies its data.
 struct keyspace_layout {
   struct shard {
-    /// 0 if the shard has never had a replica. Unset if the node is older than version 0.3.0, as is `id`.
-    std::optional<std::uint32_t> group;
+    std::uint32_t group = 0;  ///< 0 if the shard has never had a replica
     bool lost = false;
     bool restoring = false;
     bool restorable = false;
@@ -30,7 +29,7 @@ struct keyspace_layout {
   std::string id;
   std::string restored_from;
   std::vector<shard> shards;
-  std::vector<ancestor> ancestors = {};  ///< empty from a node before version 0.6.0
+  std::vector<ancestor> ancestors = {};
 
   /// Reads the response to GET /keyspaces/NAME.
   [[nodiscard]] static keyspace_layout parse(const nlohmann::json& keyspace);

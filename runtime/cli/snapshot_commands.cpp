@@ -23,7 +23,6 @@ using nlohmann::json;
 
 /// A transfer that breaks off starts over this often in total.
 constexpr int snapshot_transfers_max = 3;
-constexpr const char* local_snapshot = "/snapshot?consistency=local";
 
 }  // namespace
 
@@ -52,12 +51,7 @@ json download_snapshot(endpoints& from, const std::string& target, backup_file& 
   };
   request get{"GET", target};
   get.long_answer = true;
-  auto response = from.download(get, {begin, data});
-  // Older nodes have only local snapshots, and reject the parameter.
-  if (target == local_snapshot && error_code_of(response) == "bad_parameter") {
-    get.target = "/snapshot";
-    response = from.download(get, {begin, data});
-  }
+  const auto response = from.download(get, {begin, data});
   if (error_code_of(response) == "no_quorum")
     throw std::runtime_error{refused{response}.what() +
                              std::string{"; --local saves one node's possibly stale state"}};
@@ -92,7 +86,8 @@ int run_snapshot_save(const invocation& args) {
   from.cancel_on(file.interrupt_descriptor());
   json summary;
   try {
-    summary = download_snapshot(from, args.has("--local") ? local_snapshot : "/snapshot", file);
+    summary =
+        download_snapshot(from, args.has("--local") ? "/snapshot?consistency=local" : "/snapshot", file);
   } catch (const std::runtime_error& e) {
     print_note("no snapshot was saved: " + std::string{e.what()});
     return failed;
@@ -143,13 +138,15 @@ void add_snapshot_commands(command& root) {
       "  node_runtime --config-file=FILE --node=NAME --data-dir=DIR --restore-if-empty=backup.snapshot\n"
       "Or start one node with --restore=backup.snapshot, and let the others join. See "
       "docs/operations/recovery.md.";
-  auto& snapshot = root.add("snapshot", "Back up the data outside keyspaces, and check backups", example);
-  snapshot.add("save",
-               "Download and verify a snapshot, then replace the file; --timeout limits only inactivity",
-               example,
-               {text_value("file", "File, or - for standard output").required(),
-                flag("--local", "Accept one node's state, which may be stale, even without a majority")},
-               run_snapshot_save);
+  auto& snapshot = root.add("snapshot", "Back up the data outside keyspaces, and check backups", example)
+                       .with_details("status and verify need no cluster.");
+  snapshot
+      .add("save", "Download and verify a snapshot, then replace the file; --timeout limits only inactivity",
+           example,
+           {text_value("file", "File, or - for standard output").required(),
+            flag("--local", "Accept one node's state, which may be stale, even without a majority")},
+           run_snapshot_save)
+      .with_details("A node can be restored from the file, which gets mode 0600.");
   snapshot.add("status", "Verify a snapshot file and show which state it holds",
                "quorate snapshot status backup.snapshot",
                {text_value("file", "File, or - for standard input").required()}, run_snapshot_status);

@@ -24,7 +24,7 @@ json snapshot_summary(const wire::SnapshotHead& head) {
                {"level", head.epoch().level()},
                {"protocol", head.epoch().protocol()},
                {"consistency", "unknown"}};
-  // Older nodes do not record the rest.
+  // Snapshots of early releases lack the rest.
   if (head.taken_ms() != 0) {
     summary["node"] = head.node();
     summary["taken"] = time_text(static_cast<std::int64_t>(head.taken_ms() / 1'000));

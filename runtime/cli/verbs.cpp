@@ -3,6 +3,7 @@
 
 #include "runtime/base/version/version.hpp"
 #include "runtime/cli/command_parser.hpp"
+#include "runtime/cli/man_page.hpp"
 #include "runtime/cli/output.hpp"
 
 #include <nlohmann/json.hpp>
@@ -29,14 +30,21 @@ int run_version(const invocation& args) {
 }
 
 int run_help(const invocation& args) {
-  print_help(*args.root, args.list("subcommand"));
+  if (!args.has("--man"))
+    print_help(*args.root, args.list("subcommand"));
+  else if (args.has("subcommand"))
+    throw std::invalid_argument{"--man describes all subcommands: omit the name"};
+  else
+    print(man_page(*args.root));
   return done;
 }
 
 void add_version_and_help(command& root) {
   root.add("version", "Print the version", "quorate version", {}, run_version);
   root.add("help", "Print the options of a subcommand, with an example", "quorate help lease grant",
-           {text_value("subcommand", "Name of the subcommand").repeated()}, run_help);
+           {text_value("subcommand", "Name of the subcommand").repeated(),
+            flag("--man", "Print the source of the man page, as for quorate help --man | man -l -")},
+           run_help);
 }
 
 void add_under(command& root, std::string_view heading, std::initializer_list<void (*)(command&)> groups) {

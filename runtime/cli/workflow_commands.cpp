@@ -226,7 +226,9 @@ void add_workflow_commands(command& root) {
                           .suggest("running stopped completed failed cancelled terminated");
   const auto prefix = text_value("--prefix", "Only runs whose key begins with this");
   auto& group =
-      root.add("workflow", "Start, inspect and control the runs of workflows", "quorate workflow list");
+      root.add("workflow", "Start, inspect and control the runs of workflows", "quorate workflow list")
+          .with_details(
+              "These commands use the keyspace of the workflow's class, unless --keyspace names another.");
   group.add_data("list", "List the workflows, or the runs of one",
                  "quorate workflow list checkout --status=stopped",
                  {name, status, prefix, number_value("--limit", "Print at most this many runs").between(1)},

@@ -185,7 +185,7 @@ std::vector<finding> diagnose_workflows(common settings, const std::vector<node_
     try {
       request();
     } catch (const std::runtime_error& e) {
-      // Below the feature level of workflows there are no runs, and nodes of earlier releases lack the routes.
+      // Below the feature level of workflows there are no runs, and a keyspace may just have been dropped.
       const auto* refusal = dynamic_cast<const refused*>(&e);
       if (refusal == nullptr || (refusal->code != not_found && refusal->error != "not_spoken"))
         findings.push_back({"unchecked", "", "the runs of " + subject + " were not checked: " + e.what(),

@@ -13,7 +13,7 @@ from http.client import HTTPConnection
 from pathlib import Path
 
 from cli_support import QUORATE, Terminal, environment, is_running, quorate
-from cluster import ROOT, wait_until
+from cluster import wait_until
 
 
 def subcommands(*words):
@@ -51,12 +51,22 @@ class Offline(unittest.TestCase):
     def test_the_help_of_snapshots_says_how_to_restore(self):
         self.assertIn(b"--restore-if-empty=", quorate("snapshot", "--help").stdout)
 
-    def test_the_manual_page_has_every_subcommand(self):
-        page = (ROOT / "runtime/cli/quorate.1").read_text()
-        names = quorate("completion").stdout.decode().partition('words="')[2].partition('"')[0].split()
-        self.assertGreater(len(names), 20)
-        for name in names:
-            self.assertRegex(page, rf"\n\.B[IR]? .*\b{name}\b")
+    def test_the_manual_page_has_every_subcommand_and_option(self):
+        page = quorate("help", "--man").stdout.decode().replace("\\-", "-")
+        for words, text in subcommands():
+            start = f"\n.TP\n\\fB{' '.join(words)}\\fR" if words else "\n.SH OPTIONS\n"
+            self.assertIn(start, page)
+            entry = page.partition(start)[2].partition("\n.RE\n" if words else "\n.SH ")[0]
+            for option in set(re.findall(r"^ +(?:-\w, *)?(--[\w-]+)", text, re.M)) - {"--help"}:
+                self.assertIn(f"\\fB{option}\\fR", entry, words)
+        self.assertEqual(quorate("help", "--man", "put").returncode, 2)
+
+    @unittest.skipUnless(shutil.which("groff"), "groff is not installed")
+    def test_the_manual_page_is_formatted_without_warnings(self):
+        result = subprocess.run(["groff", "-man", "-ww", "-Tascii", "-P-cbou"], capture_output=True,
+                                input=quorate("help", "--man").stdout, check=True)
+        self.assertEqual(result.stderr, b"")
+        self.assertIn(b"put [OPTION...] KEY VALUE", result.stdout)
 
     def check_completion(self, complete):
         self.assertEqual(complete("--timeout", "5", "member", ""),

@@ -198,9 +198,20 @@ class RunningCluster(CommandLine, unittest.TestCase):
 
 
 def placement(*shards, **fields):
-    """A response to GET /keyspaces/users. A shard is its members, its target and why it waits."""
-    listed = [{"shard": number, "members": members.split(), "target": target.split(), "why": why}
-              for number, (members, target, why) in enumerate(shards)]
+    """A response to GET /keyspaces/users, in a cluster whose reachable nodes are n1 to n4.
+
+    A shard is its members, its target, why it waits, and its value of "waits_for".
+    """
+    def replica(node, members):
+        return {"node": node, "member": node in members, "state": "serving" if node < "n5" else "unreachable"}
+
+    def described(number, members, target, why, waits_for):
+        members, target = members.split(), target.split()
+        return {"shard": number, "members": members, "target": target, "why": why, "waits_for": waits_for,
+                "available": 2 * sum(node < "n5" for node in members) > len(members),
+                "replicas": [replica(node, members) for node in sorted({*members, *target})]}
+
+    listed = [described(number, *shard) for number, shard in enumerate(shards)]
     return {"name": "users", "machine": "key_value", "protocol": "raft", "replicas": 3,
             "stable": not any(shard["why"] for shard in listed), "shards": listed, **fields}
 
@@ -232,8 +243,8 @@ class ScriptedNode(unittest.TestCase):
 
     def test_a_drop_is_awaited_without_being_repeated(self):
         accepted = response(202, {"status": "accepted", "state": "dropping"})
-        dropping = response(200, placement(("n1", "n1", "it is ending"), dropping=True))
-        created_again = response(200, placement(("n1", "n1", "")))
+        dropping = response(200, placement(("n1", "n1", "it is ending", "progress"), dropping=True))
+        created_again = response(200, placement(("n1", "n1", "", "nothing")))
         for end in error(404, "no_such_keyspace"), created_again:
             with scripted_server(*[accepted, dropping, end] * 2) as (address, seen):
                 self.assertEqual(self.run_at(address, "keyspace", "drop", "users"), (0, "users\n"))
@@ -253,7 +264,7 @@ class ScriptedNode(unittest.TestCase):
 
     def test_a_removal_shows_the_replicas_that_are_left(self):
         draining = response(202, {"status": "accepted", "state": "draining"})
-        moving = response(200, {"keyspaces": [placement(("n1 n4", "n1 n2", "copying to n2"))]})
+        moving = response(200, {"keyspaces": [placement(("n1 n4", "n1 n2", "copying to n2", "progress"))]})
         removed = response(200, {"epoch": 3, "protocol": "raft", "members": ["n1"]})
         with scripted_server(draining, moving, removed) as (address, _):
             with Terminal(f"--endpoints={address}", "--timeout=60s", "member", "remove", "n4") as terminal:
@@ -261,8 +272,9 @@ class ScriptedNode(unittest.TestCase):
         self.assertIn(b"1 replica left on n4; users shard 0 (n1,n4 -> n1,n2)", terminal.screen)
 
     def test_a_restore_that_lacks_nodes_gets_the_remedy(self):
-        users = placement(("n1", "n1", "being restored: waiting for a node that can take one"))
-        users["shards"][0]["available"] = False
+        users = placement(("n1", "n1", "being restored: waiting for a node that can take one",
+                           "replica_node"))
+        users["shards"][0].update(available=False, restoring=True)
         with scripted_server(response(200, users)) as (address, _):
             code, output = self.run_at(address, "keyspace", "show", "users", "--wait=0")
         self.assertEqual(code, 4)
@@ -279,11 +291,11 @@ class ScriptedNode(unittest.TestCase):
         view = {"node": "n1", "disk": "1", "founded": True, "member": True, "majority": True, "log": {},
                 "storage": {}, "members": nodes[:3], "observers": nodes[3:],
                 "shards": [{"keyspace": "users", "shard": 0, "quarantined": True}]}
-        users = placement(("n1 n2 n3", "n1 n2 n3", ""),
-                          ("n1 n5 n6", "n1 n5 n6", ""),
-                          ("n2 n3 n5", "n2 n3 n5", ""),
-                          ("n1 n2 n3", "n1 n2 n4", "copying to n4"),
-                          ("n1 n2 n3", "n1 n2 n6", "waiting for n6 to become reachable"))
+        users = placement(("n1 n2 n3", "n1 n2 n3", "", "nothing"),
+                          ("n1 n5 n6", "n1 n5 n6", "", "nothing"),
+                          ("n2 n3 n5", "n2 n3 n5", "", "nothing"),
+                          ("n1 n2 n3", "n1 n2 n4", "copying to n4", "progress"),
+                          ("n1 n2 n3", "n1 n2 n6", "waiting for n6 to become reachable", "operator"))
         pages = view, {}, b"", {"keyspaces": [users]}, {}
         with scripted_server(*(response(200, page) for page in pages)) as (address, _):
             code, output = self.run_at(address, "--json", "doctor")
@@ -314,17 +326,16 @@ class ScriptedNode(unittest.TestCase):
 
     def test_doctor_reports_a_blocked_move_of_a_pruning_shard(self):
         blocked = "waiting for a node that can take over from n1"
-        users = placement(("n1", "n1", "splitting: it erases the keys of its sibling"), ("n1", "n1", blocked))
+        users = placement(("n1", "n1", "splitting: it erases the keys of its sibling", "progress"),
+                          ("n1", "n1", blocked, "operator"))
         for shard in users["shards"]:
             shard["pruning"] = True
         self.assertEqual(self.doctor_on_moves(users),
                          (1, [("problems", f"a move is blocked in shard 1 of users: {blocked}")]))
 
-    def test_doctor_judges_each_cause_of_a_wait(self):
-        for second_cause, expected in (("n5 has a full disk", "warnings"),
-                                       ("waiting for room there or on another node: n1", "problems")):
-            why = f"it has 4 of 3 replicas; waiting for a plan; {second_cause}"
-            _, found = self.doctor_on_moves(placement(("n1", "n1", why)))
+    def test_doctor_judges_a_wait_by_its_kind(self):
+        for waits_for, expected in ("progress", "warnings"), ("operator", "problems"):
+            _, found = self.doctor_on_moves(placement(("n1", "n1", "waiting for a plan", waits_for)))
             self.assertEqual([kind for kind, _ in found], [expected])
 
 

@@ -137,7 +137,7 @@ class Disasters(SplitCase):
                    lambda: [bool(shard["target"]) for shard in shards_of(n1, "users")] == [True, True])
         for shard in shards_of(n1, "users"):
             self.assertEqual((shard["lost"], shard["waits_for"]), (True, "operator"))
-            self.assertIn("forced recovery", shard["why"])  # The CLI of 0.5.0 looks for these words.
+            self.assertIn("forced recovery", shard["why"])
         self.fails("has a surviving replica", "restore", "backups")
         self.assertEqual(self.backup("restore", "backups", "--yes")["restored"],
                          [{"keyspace": "users", "shards": 2}])
