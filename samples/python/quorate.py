@@ -167,15 +167,22 @@ class Pending(TimeoutError):
 _STREAM_FAILURES = (OSError, ValueError, http.client.HTTPException, Unreachable)
 
 
-def _read_text(path: str) -> str:
-    """Reads a text file with any line ends, in UTF-8 or, after a byte order mark, UTF-16."""
+def _read_bytes(path: str) -> bytes:
     try:
         with open(path, "rb") as file:
-            content = file.read()
+            return file.read()
     except OSError as error:
         raise type(error)(f"{path} cannot be read: {error.strerror}") from None
-    utf16 = content[:2] in (b"\xff\xfe", b"\xfe\xff")
-    return content.decode("utf-16" if utf16 else "utf-8-sig", "replace")
+
+
+def _read_text(path: str) -> str:
+    """Reads a UTF-8 text file, with or without a byte order mark."""
+    content = _read_bytes(path)
+    # ASCII text in a wider encoding is valid UTF-8, but full of null characters.
+    if b"\0" not in content:
+        with contextlib.suppress(UnicodeDecodeError):
+            return content.decode("utf-8-sig")
+    raise ValueError(f"{path} is not UTF-8 text; save it as UTF-8")
 
 
 def _unquote(text: str) -> str:
@@ -229,7 +236,7 @@ def _read_identity(identity: str, with_token: bool) -> dict[str, str]:
 def _tls_context(ca: str | None, certificate: str | None, key: str | None,
                  crl: str | None = None) -> ssl.SSLContext:
     for path in filter(None, (ca, certificate, key, crl)):
-        _read_text(path)  # The ssl module does not say which file is missing.
+        _read_bytes(path)  # The ssl module does not say which file is missing.
     try:
         context = ssl.create_default_context(cafile=ca)
     except ssl.SSLError as error:
@@ -279,14 +286,6 @@ def _is_loopback(host: str) -> bool:
         return host == "localhost" or ipaddress.ip_address(host).is_loopback
     except ValueError:
         return False
-
-
-def _without_refused_count(path: str, error: Mapping[str, Any]) -> str | None:
-    """A node before version 0.5 refuses the count after a shard's number, and has no split keyspaces."""
-    if '"shards" is not supported' not in str(error.get("message")):
-        return None
-    older = re.sub(r"([?&]shard=\d+)&shards=\d+", r"\1", path)
-    return None if older == path else older
 
 
 def _error_in(status: int, content: bytes) -> dict[str, Any]:
@@ -648,9 +647,6 @@ class Cluster(_Store):
             else:
                 error = _error_in(status, content) if status >= 300 else {}
                 reasons[node] = error.get("message", "")
-                if older := _without_refused_count(path, error):
-                    path = older
-                    continue
                 if status not in (429, 500, 502, 503, 504):
                     if not (in_doubt and error) or error.get("error") in _STORED_ERRORS:
                         return status, response.headers, content
@@ -726,9 +722,6 @@ class Cluster(_Store):
         with self, self._send(connection, "GET", path, None, {**_BUILT_IN, **fields}) as response:
             if response.status != 200:
                 error = _error_in(response.status, response.read())
-                if older := _without_refused_count(path, error):
-                    yield from self._stream(older, deadline, fields)
-                    return
                 if response.status < 500 and response.status not in (408, 429):
                     raise Refused(response.status, error)
                 raise Unreachable(error["message"])
@@ -899,9 +892,6 @@ class Keyspace(_Store):
                 found = later
         if found.get("error") != "cross_shard":
             raise Refused(status, found)
-        if "keyspace_id" not in found:
-            message = "the nodes run a release that cannot watch a whole keyspace; upgrade them"
-            raise Refused(400, {"error": "not_spoken", "message": message})
         if cursor:
             return cursor.fitted(found["keyspace_id"], found["shards"])
         newest = _Cursor(found["keyspace_id"], [0] * found["shards"])
@@ -2006,9 +1996,9 @@ class _TaskHandler:
         try:
             return self._ask("GET", self.path + "?task=" + urllib.parse.quote(task))
         except Refused as refused:
-            if refused.status not in (405, 414, 431):
+            if refused.status not in (414, 431):
                 raise
-            # The node is of an earlier release, or a proxy refuses so long a key.
+            # A proxy refuses so long a key.
             return {"abandoned": False}
 
     def _send(self, report: str) -> Any:
@@ -2173,12 +2163,8 @@ class _Worker:
                 report: Mapping[str, object] | None = None) -> Any:
         """A request for a lease is safe to repeat, so it does not use up an idempotency key."""
         path = self.actor._path("lease", {**self.parameters, **parameters})
-        for _ in cluster.nodes:
-            response = cluster._ask(method, path, json.dumps(report) if report else None, _BUILT_IN, False)
-            if response[0] != 405:  # A node of 0.3.0 takes "lease" for the name of a message.
-                return cluster._parse(response, False)
-            cluster._next()
-        raise Unreachable("the nodes that respond do not support workers over HTTP; upgrade them")
+        response = cluster._ask(method, path, json.dumps(report) if report else None, _BUILT_IN, False)
+        return cluster._parse(response, False)
 
     def _take(self) -> tuple[_Lane, _Job, Event] | None:
         with self.mutex:

@@ -147,16 +147,6 @@ class ScriptedTest(unittest.TestCase):
         self.assertEqual([query["start"] for _, query in self.claims[:2]], ["newest", "7000"])
         self.assertEqual(self.claims[-1][0], "DELETE")
 
-    def test_a_worker_passes_over_a_node_without_the_lease_route(self):
-        old = self.enterContext(ScriptedServer(
-            lambda method, _: ACTORS if method == "GET" else error(405, "method_not_allowed")))
-        new = self.enterContext(ScriptedServer(self.node))
-        actor = quorate.Cluster(old.address, identity=None, patience=0).actor("a")
-        self.assertRaisesRegex(quorate.Unreachable, "upgrade", actor.consume, "c", "Paid", print)
-        cluster = quorate.Cluster(old.address, new.address, identity=None, patience=TIMEOUT_SECONDS)
-        with working(cluster.actor("a"), self.record):
-            self.wait_for_cursor()
-
     def test_a_worker_goes_back_to_a_restored_cursor(self):
         with working(self.actor(), self.record):
             self.wait_for_cursor()

@@ -33,6 +33,18 @@ def changes(revision, *keys, last=True):
     return (f"id: {revision}\n" if last else "") + f"data: {data}\n\n"
 
 
+class SettingsTest(unittest.TestCase):
+    def test_a_file_in_another_encoding_than_utf_8_is_refused_by_name(self):
+        path = os.path.join(self.enterContext(tempfile.TemporaryDirectory()), "saved.txt")
+        for encoding, text in (("utf-16", "qt_a"), ("utf-16-le", "qt_a"), ("latin-1", "# caf\xe9\nqt_a")):
+            with open(path, "w", encoding=encoding) as file:
+                file.write(text)
+            for variable in "QUORATE_CURL_CONF", "QUORATE_TOKEN_FILE":
+                with self.subTest(encoding=encoding, variable=variable):
+                    with mock.patch.dict(os.environ, {variable: path}):
+                        self.assertRaisesRegex(ValueError, "saved.txt .*save it as UTF-8", quorate.Cluster)
+
+
 class OutcomeTest(unittest.TestCase):
     def test_a_write_that_may_have_been_executed_is_never_reported_as_refused(self):
         unknown = [error(504, "unknown_outcome"), error(500, "internal"), (502, "<html>"), (503, "<html>"),
@@ -143,7 +155,7 @@ class ClusterTest(unittest.TestCase):
 
     def test_settings_as_editors_save_them(self):
         token = self.nodes[0].ok("POST", "/access/tokens", {"user": "admin"}).json()["token"]
-        (self.certs / "ca.conf").write_text("--cacert ca.pem # relative\r\n", encoding="utf-16")
+        (self.certs / "ca.conf").write_text("--cacert ca.pem # relative\r\n", encoding="utf-8-sig")
         (self.certs / "token.txt").write_text(f"\r\n{token} \r\n", encoding="utf-8-sig")
         environment = {"QUORATE_ENDPOINTS": f"127.0.0.1:{self.cluster.reserve_port()}, "
                                             f"https://localhost:{self.nodes[0].http_port}/",

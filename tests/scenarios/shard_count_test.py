@@ -22,15 +22,6 @@ def double(shop: Shop, name: str) -> None:
 
 
 class ScriptedTest(unittest.TestCase):
-    def test_a_node_of_an_earlier_release_gets_no_count(self) -> None:
-        refusal = 400, json.dumps({"error": "bad_parameter",
-                                   "message": 'The parameter "shards" is not supported by this endpoint.'})
-        server = self.enterContext(ScriptedServer(refusal, (200, '{"entries":[],"revision":1}')))
-        shard = quorate.Cluster(server.address, identity=None).keyspace("k").shard(1, 2)
-        self.assertEqual(list(shard.keys()), [])
-        queries = [dict(urllib.parse.parse_qsl(path.partition("?")[2])) for path, *_ in server.requests]
-        self.assertEqual([(one["shard"], one.get("shards")) for one in queries], [("1", "2"), ("1", None)])
-
     def test_a_worker_keeps_its_progress_and_order_when_its_keyspace_doubles_during_a_job(self) -> None:
         def node(method: str, path: str) -> tuple[int, str]:
             query, now = dict(urllib.parse.parse_qsl(path.partition("?")[2])), cursors
