@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # quorate::client: libquorate-client.so, linked from the static libraries. It contains CAF and exports nothing of it.
 set(exported_libraries "")
-foreach(folder IN ITEMS actors runtime/access runtime/client runtime/base/http_client runtime/machines runtime/machines/kv
+foreach(folder IN ITEMS actors runtime/access runtime/client runtime/encoding runtime/base/http_client runtime/machines runtime/machines/kv
     runtime/messages runtime/shards runtime/base/sockets runtime/base/tls)
   quorate_compiled_in(library ${folder})
   list(APPEND exported_libraries "$<TARGET_FILE:${library}>")

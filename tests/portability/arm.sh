@@ -9,19 +9,21 @@ cxx=aarch64-linux-gnu-g++
 for tool in $cxx qemu-aarch64; do
   command -v "$tool" >/dev/null || { echo "SKIPPED: Arm: $tool is not installed"; exit 77; }
 done
-libraries=$(cmake/setup.sh --cache-dir)/arm64-$(dpkg-query -W -f '${Version}' libprotobuf-dev)
+libraries=$(cmake/setup.sh --cache-dir)/arm64-$(dpkg-query -W -f '${Version}' libprotobuf-dev libsodium-dev)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
 # Private package lists leave the machine's architectures unchanged.
-fetch_protobuf() {
+fetch_libraries() {
   local apt=(apt-get -qq -o APT::Architectures=arm64 -o Dir::State::Lists="$work/lists" -o Dir::Cache="$work/apt"
     -o APT::Sandbox::User="$(id -un)")
   mkdir -p "$work/lists/partial" "$work/apt"
   # Other sources may lack this architecture.
   "${apt[@]}" update || true
-  (cd "$work" && "${apt[@]}" download libprotobuf-dev:arm64)
-  dpkg-deb --extract "$work"/libprotobuf-dev_*.deb "$libraries"
+  (cd "$work" && "${apt[@]}" download libprotobuf-dev:arm64 libsodium-dev:arm64)
+  for package in "$work"/*.deb; do
+    dpkg-deb --extract "$package" "$libraries"
+  done
 }
 
 build_caf() {
@@ -33,7 +35,7 @@ build_caf() {
 }
 
 if [[ ! -e $libraries/complete ]]; then
-  fetch_protobuf
+  fetch_libraries
   build_caf | tail -n 5
   touch "$libraries/complete"
 fi
@@ -48,13 +50,14 @@ compile() {
 }
 
 run() {
-  $cxx "$work"/{"$1",product,main}.o "$libraries"/usr/lib/{libcaf_core.a,aarch64-linux-gnu/libprotobuf.a} -o "$work/$1"
+  $cxx "$work"/{"$1",product,main}.o "$libraries"/usr/lib/{libcaf_core.a,aarch64-linux-gnu/lib{protobuf,sodium}.a} -o "$work/$1"
   qemu-aarch64 -L /usr/aarch64-linux-gnu -d in_asm -D "$work/instructions" "$work/$1"
 }
 
 exported_flags=$(<"$build/exported_flags")
 compile main "-O0 -DDOCTEST_CONFIG_IMPLEMENT_WITH_MAIN" doctest/doctest.h
-compile product "$exported_flags" runtime/framework/replicated/codec/*.cpp actors/{ensure,protobuf_versions,wording}.cpp
+compile product "$exported_flags" runtime/framework/replicated/codec/*.cpp runtime/encoding/{base64,hex,utf8}.cpp \
+  actors/{ensure,protobuf_versions,wording}.cpp
 compile tests "$exported_flags" tests/runtime/replicated/{codec,portable_state}_test.cpp tests/actors/{bytes,hash,key_less,prng}_test.cpp
 run tests
 grep -q crc32cx "$work/instructions" || { echo "the CRC instruction was not executed"; exit 1; }

@@ -33,6 +33,9 @@ bool has_room(std::string_view path) {
 }
 
 bool is_impure(std::string_view header) {
+  // It only decodes characters.
+  if (header == "boost/locale/utf.hpp")
+    return false;
   const auto slash = header.find('/');
   return impure_headers.contains(header) ||
          (slash != std::string_view::npos && impure_folders.contains(header.substr(0, slash)));
