@@ -5,6 +5,7 @@
 #include "runtime/cli/output.hpp"
 #include "runtime/cli/server_events.hpp"
 #include "runtime/cli/verbs.hpp"
+#include "runtime/encoding/user_text.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -55,11 +56,11 @@ void print_entry(bool as_json, std::string_view entry) {
 }
 
 /// Returns JSON unchanged, and other text as a JSON string.
-std::string log_value(std::string text) {
-  if (text.starts_with("\xEF\xBB\xBF"))
-    text.erase(0, 3);
-  if (!is_valid_utf8(text))
+std::string log_value(std::string_view bytes) {
+  const auto read = encoding::user_text(bytes);
+  if (!read)
     throw std::invalid_argument{"the value must be JSON or UTF-8 text; store other bytes with quorate put"};
+  std::string text{*read};
   std::string problem = "it contains a zero byte";
   try {
     if (!text.contains('\0') && !json::parse(text).is_discarded())

@@ -3,6 +3,7 @@
 
 #include "runtime/cli/descriptors.hpp"
 #include "runtime/cli/output.hpp"
+#include "runtime/encoding/user_text.hpp"
 
 #include <fcntl.h>
 #include <termios.h>
@@ -23,7 +24,11 @@ std::string read_password_line(int descriptor) {
     line += c;
   if (line.ends_with('\r'))
     line.pop_back();
-  return line.substr(line.starts_with("\xEF\xBB\xBF") ? 3 : 0);
+  const auto text = encoding::user_text(line);
+  // The limit may have cut a character; the node then names the limit.
+  if (!text && line.size() < password_line_bytes_max)
+    throw std::invalid_argument{"the password " + text.error()};
+  return std::string{text.value_or(line)};
 }
 
 std::string prompt_without_echo(const char* prompt) {

@@ -3,6 +3,7 @@
 #include "runtime/cli/output.hpp"
 #include "runtime/cli/verbs.hpp"
 #include "runtime/cli/workflow_runs.hpp"
+#include "runtime/encoding/user_text.hpp"
 
 namespace quorate::cli {
 
@@ -22,12 +23,13 @@ std::string message_argument(const invocation& args, const std::string& name) {
 
 /// Returns an argument that becomes a part of a larger JSON body.
 std::string json_argument(const invocation& args, const std::string& name) {
-  auto text = message_argument(args, name);
-  if (text.starts_with("\xEF\xBB\xBF"))
-    text.erase(0, 3);
-  if (!nlohmann::json::accept(text))
+  const auto bytes = message_argument(args, name);
+  const auto text = encoding::user_text(bytes);
+  if (!text)
+    throw std::invalid_argument{"the value of " + name + " " + text.error()};
+  if (!nlohmann::json::accept(*text))
     throw std::invalid_argument{"the value of " + name + " is not valid JSON"};
-  return text;
+  return std::string{*text};
 }
 
 /// Repeats a request that `make` builds for a wait of so many milliseconds while it is pending. Nothing after --timeout.

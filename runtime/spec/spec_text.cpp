@@ -2,7 +2,7 @@
 #include "runtime/spec/spec_text.hpp"
 
 #include "actors/wording.hpp"
-#include "runtime/encoding/utf16.hpp"
+#include "runtime/encoding/user_text.hpp"
 #include "runtime/spec/spec_scan.hpp"
 
 #include <caf/actor_system_config.hpp>
@@ -17,10 +17,8 @@ namespace quorate {
 
 namespace {
 
-/// Line breaks of all systems as \n, without the mark that some editors begin a file with.
+/// Line breaks of all systems as \n.
 std::string unix_text(std::string_view text) {
-  if (text.starts_with("\xef\xbb\xbf"))
-    text.remove_prefix(3);
   std::string out;
   out.reserve(text.size());
   for (std::size_t i = 0; i < text.size(); ++i)
@@ -130,9 +128,9 @@ failure spec_failure(std::string_view source, text_place place, std::string_view
 
 std::variant<spec_text, failure> read_spec_text(std::string_view text, std::string_view source) {
   const auto fail = [&](const text_fault& fault) { return spec_failure(source, fault.place, fault.what); };
-  const auto decoded = encoding::is_utf16(text) ? encoding::utf16_to_utf8(text) : std::string{text};
+  const auto decoded = encoding::user_text(text);
   if (!decoded)
-    return fail({{}, "begins as UTF-16, but has an incomplete character; save it as UTF-8"});
+    return fail({{}, decoded.error()});
   const auto clean = unix_text(*decoded);
   spec_scan scan{clean};
   if (const auto fault = scan.run())

@@ -103,9 +103,10 @@ class Directory(BackupCase):
              "-iv", f"{1:016x}{0:08x}{2:08x}"], input=second_chunk))
 
         digits = self.key.read_text().strip()
-        for encoding in "utf-8-sig", "utf-16":
-            self.key.write_text(f"# nightly\r\n {digits.upper()}\r\n", encoding)
-            self.assertEqual(self.backup("key", "--show", self.key)["key_id"], self.key_id)
+        self.key.write_text(digits, "utf-16")
+        self.fails("save it as UTF-8", "key", "--show", self.key, status=2)
+        self.key.write_text(f"# nightly\r\n {digits.upper()}\r\n", "utf-8-sig")
+        self.assertEqual(self.backup("key", "--show", self.key)["key_id"], self.key_id)
         self.create(self.target)
         self.fails("is not encrypted", "verify", self.target, self.with_key)
 

@@ -57,7 +57,7 @@ class WithNode(Case):
     def test_credential_files_as_editors_save_them(self):
         forms = [b'\xef\xbb\xbfcacert = "ca.pem"\r\ncert="admin.pem" # mine\r\n# key = x\r\nkey: admin.key',
                  b"--cacert=ca.pem\n  --cert 'admin.pem'\n--key\tadmin.key # mine\nsilent",
-                 "cacert ca.pem\r\n-E admin.pem\r\nkey admin.key\r\n".encode("utf-16")]
+                 b"cacert ca.pem\r\n-E admin.pem\r\nkey admin.key\r\n"]
         for form in forms:
             (self.certs / "saved.conf").write_bytes(form)
             result = at(self.node.address, "whoami", QUORATE_CURL_CONF=str(self.certs / "saved.conf"))
@@ -66,12 +66,12 @@ class WithNode(Case):
         self.assert_ends(at(self.node.address, f"--identity={self.certs}/admin.pem", "whoami",
                             QUORATE_CURL_CONF="missing"), 0)
         for form, cause in ((b"cacert = moved.pem", "line 1: moved.pem"), (b'\ncacert = "ca.pem', "line 2"),
+                            ("cacert = ca.pem".encode("utf-16"), "saved.conf is not UTF-8"),
                             (b"cacert = admin.key", "no CA certificate"),
                             (b"cert = admin.pem\nkey = n1.key", "does not belong")):
             (self.certs / "saved.conf").write_bytes(form)
             self.assert_ends(at(self.node.address, "-K", self.certs / "saved.conf", "whoami"), 2, cause)
-        for form in (b"qt_abc", b'\xef\xbb\xbf\r\n# CI\r\n "qt_abc" \r\n',
-                     "Bearer qt_abc\r\n".encode("utf-16")):
+        for form in (b"qt_abc", b'\xef\xbb\xbf\r\n# CI\r\n "qt_abc" \r\n', b"Bearer qt_abc\r\n"):
             (self.certs / "token").write_bytes(form)
             with scripted_server(WRITTEN) as (address, requests):
                 self.assert_ends(at(address, "put", "k", "v", QUORATE_TOKEN_FILE=str(self.certs / "token")),

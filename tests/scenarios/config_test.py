@@ -85,16 +85,17 @@ class ReadingTest(unittest.TestCase):
                     'observe { traces = "http://127.0.0.1:1/${NOT_SET}" }\ntimeouts { suspect = 1min }\n')
         self.assertIn("${X}.pem", self.refusal(PATTERN.replace("nodes", settings + "nodes"), "q-0", X="x"))
 
-    def test_encodings_and_line_ends_change_neither_values_nor_positions(self) -> None:
-        for mark, encoding, end in (("", "utf-8", "\r"), ("\ufeff", "utf-16-le", "\r\n"),
-                                    ("\ufeff", "utf-16-be", "\n"), ("", "utf-16-le", "\r")):
+    def test_a_byte_order_mark_and_line_ends_change_neither_values_nor_positions(self) -> None:
+        for mark, end in (("", "\r"), ("\ufeff", "\r\n"), ("\ufeff", "\n")):
             text = mark + PATTERN.replace("\n", end)
-            with self.subTest(encoding=encoding, end=end):
-                self.assertIn("q-0, q-1", self.refusal(text.encode(encoding)))
+            with self.subTest(mark=mark, end=end):
+                self.assertIn("q-0, q-1", self.refusal(text.encode()))
                 self.assertIn('4:5: cluster.nodes.name: "é🙂0"',
-                              self.refusal(text.replace("q-", "é🙂").encode(encoding)))
-        for rest in (b"#", b"\x00\xd8"):
-            self.assertIn("incomplete character", self.refusal(PATTERN.encode("utf-16-le") + rest))
+                              self.refusal(text.replace("q-", "é🙂").encode()))
+
+    def test_another_encoding_is_refused_with_its_line(self) -> None:
+        self.assertIn("is not UTF-8 in line 1; save it as UTF-8", self.refusal(PATTERN.encode("utf-16")))
+        self.assertIn("is not UTF-8 in line 2", self.refusal(f"\n# Zürich\n{PATTERN}".encode("latin-1")))
 
     def test_etcd_mode_refuses_automatic_membership(self) -> None:
         for settings in ("replace_empty = true", 'nodes { name = "n{i}", count = 1 }'):
@@ -109,7 +110,7 @@ class RunningTest(unittest.TestCase):
             first.address = f"127.0.0.10:{first.http_port}"
             (cluster.path / "a.conf").write_text("""cluster { name = "demo", nodes {
                 name = "q-{i}.db", host = "127.0.0.1{i}", port = ${PEER}, http = "127.0.0.1{i}:${HTTP}"
-                zone = "${ZONE}", count = 4 } }""", "utf-16")
+                zone = "${ZONE}", count = 4 } }""", "utf-8-sig")
             for i, zone in enumerate(("a", "b", "", "d")):
                 cluster.spawn(f"q{i}", PROGRAM, "--config-file=a.conf", f"--node=q-{i}.db",
                               f"--data-dir=d{i}", ZONE=zone, PEER=str(first.peer_port),

@@ -104,7 +104,7 @@ class PlainJoin(unittest.TestCase):
             self.assertEqual(second.process.wait(TIMEOUT_SECONDS), 2)
             self.assertIn("join token file missing cannot be read", second.log())
             as_saved = f" {cluster.admin['Authorization']}\r\n"
-            (cluster.path / "token.txt").write_text(as_saved, encoding="utf-16")
+            (cluster.path / "token.txt").write_text(as_saved, encoding="utf-8-sig")
             second.start(f"--join={first.address}", "--join-token-file=token.txt")
             cluster.wait_for_members(2)
             self.assertEqual(audited_joins(first), {("user/admin", "token")})

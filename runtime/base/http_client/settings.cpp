@@ -2,7 +2,7 @@
 #include "runtime/base/http_client/settings.hpp"
 
 #include "runtime/encoding/base64.hpp"
-#include "runtime/encoding/utf16.hpp"
+#include "runtime/encoding/user_text.hpp"
 
 #include <strings.h>
 #include <unistd.h>
@@ -90,24 +90,26 @@ std::string located(const std::string& path, const std::string& config, const st
 }  // namespace
 
 std::vector<std::string> read_settings_lines(const std::string& file) {
-  std::string text(settings_bytes_max + 1, '\0');
+  std::string bytes(settings_bytes_max + 1, '\0');
   auto* in = std::fopen(file.c_str(), "rbe");
   auto error = errno;
   if (in != nullptr) {
-    text.resize(std::fread(text.data(), 1, text.size(), in));
+    bytes.resize(std::fread(bytes.data(), 1, bytes.size(), in));
     error = std::ferror(in) != 0 ? errno : 0;
     static_cast<void>(std::fclose(in));
   }
   if (error != 0)
     throw std::invalid_argument{file + " cannot be read: " + std::strerror(error)};
-  if (text.size() > settings_bytes_max)
+  if (bytes.size() > settings_bytes_max)
     throw std::invalid_argument{file + " is larger than 1 MiB, so it is not a credentials file"};
-  if (encoding::is_utf16(text))
-    text = encoding::utf16_to_utf8(text).value_or(text);
+  const auto read = encoding::user_text(bytes);
+  if (!read)
+    throw std::invalid_argument{file + " " + read.error()};
+  const auto text = *read;
   std::vector<std::string> lines;
-  for (std::size_t at = text.starts_with("\xEF\xBB\xBF") ? 3 : 0; at < text.size();) {
+  for (std::size_t at = 0; at < text.size();) {
     const auto end = std::min(text.find_first_of("\r\n", at), text.size());
-    lines.emplace_back(trimmed(std::string_view{text}.substr(at, end - at)));
+    lines.emplace_back(trimmed(text.substr(at, end - at)));
     at = end + (text.compare(end, 2, "\r\n") == 0 ? 2 : 1);
   }
   return lines;

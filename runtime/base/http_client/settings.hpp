@@ -26,7 +26,7 @@ struct credentials {
 /// and then beside the config file. Throws std::invalid_argument, also if a file that it names is unreadable.
 [[nodiscard]] credentials read_curl_config(const std::string& file);
 
-/// Returns the trimmed lines of a text file of at most 1 MiB, in UTF-8 or UTF-16. Throws std::invalid_argument.
+/// Returns the trimmed lines of a UTF-8 file of at most 1 MiB. Throws std::invalid_argument.
 [[nodiscard]] std::vector<std::string> read_settings_lines(const std::string& file);
 
 /// Returns the first line that is neither blank nor a comment, without white space, quotes or "Bearer ".

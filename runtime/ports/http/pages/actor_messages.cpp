@@ -2,7 +2,7 @@
 #include "runtime/ports/http/pages/actor_messages.hpp"
 
 #include "actors/limits.hpp"
-#include "runtime/encoding/utf8.hpp"
+#include "runtime/encoding/user_text.hpp"
 #include "runtime/framework/effects/workflow_requests.hpp"
 #include "runtime/framework/host/actor_host.hpp"
 #include "runtime/framework/replicated/codec/json_codec.hpp"
@@ -41,8 +41,8 @@ std::string listed_messages(const replicated_actor& actor) {
 
 std::variant<actor_request, http_answer>
 read_actor_request(const replicated_actor& actor, const message_handler& handler, std::string_view body) {
-  if (body.starts_with("\xEF\xBB\xBF"))
-    body.remove_prefix(3);
+  // The parser locates a byte that is not UTF-8.
+  body = encoding::user_text(body).value_or(body);
   if (body.find_first_not_of(" \t\r\n") == std::string_view::npos)
     body = "{}";
   const auto document = parse_json_body(body);

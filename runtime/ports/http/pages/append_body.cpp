@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/ports/http/pages/append_body.hpp"
 
+#include "runtime/encoding/user_text.hpp"
 #include "runtime/ports/http/json_text.hpp"
 
 #include <nlohmann/json.hpp>
@@ -257,7 +258,7 @@ std::variant<append_body, append_fault> read_append_body(std::string_view body) 
     return append_fault{"malformed_json",
                         "The body is not valid JSON at byte " + std::to_string(zero + 1) + "."};
   // The library skips this mark; RFC 8259 does not want it.
-  if (body.starts_with("\xef\xbb\xbf"))
+  if (body.starts_with(encoding::byte_order_mark))
     return append_fault{"malformed_json",
                         "The body begins with a byte order mark, which JSON does not allow."};
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // GET /log, GET /log/watch, and POST /log/trim.
+#include "runtime/encoding/user_text.hpp"
 #include "runtime/ports/http/pages/pages.hpp"
 
 #include "actors/limits.hpp"
@@ -45,7 +46,7 @@ struct nesting_check {
 /// byte and skips a byte order mark, and the parsers of clients limit the nesting (RFC 8259, section 9).
 bool is_embeddable_json(std::string_view text) {
   nesting_check check;
-  return text.find('\0') == text.npos && !text.starts_with("\xef\xbb\xbf") &&
+  return text.find('\0') == text.npos && !text.starts_with(encoding::byte_order_mark) &&
          nlohmann::json::sax_parse(text, &check);
 }
 
