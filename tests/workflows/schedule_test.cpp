@@ -193,4 +193,13 @@ TEST_CASE("a schedule is changed, paused and cancelled, and refuses a wrong rule
   CHECK(p.cluster.call(p.plans, rule) == true);
 }
 
+TEST_CASE("the text of a time, which is part of stored keys, does not change") {
+  CHECK(quorate::utc_text(0) == "1970-01-01T00:00:00Z");
+  CHECK(quorate::utc_text(7) == "1970-01-01T00:00:00.007Z");
+  CHECK(quorate::utc_text(951'868'799'120) == "2000-02-29T23:59:59.120Z");
+  CHECK(quorate::utc_text(tuesday_noon_ms) == "2027-01-05T12:00:00Z");
+  CHECK(quorate::utc_text(schedule_times::last_ms) == "9000-01-01T00:00:00Z");
+  CHECK(quorate::utc_text(253'402'300'800'000) == "10000-01-01T00:00:00Z");
+}
+
 }  // namespace workflows_test
