@@ -3,6 +3,7 @@
 
 #include "runtime/backup/digests.hpp"
 #include "runtime/encoding/hex.hpp"
+#include "runtime/encoding/utc_time.hpp"
 
 #include <boost/property_tree/ptree.hpp>
 
@@ -130,12 +131,8 @@ std::optional<s3_error> response_fault(const s3_settings& settings, const s3_req
 }  // namespace
 
 std::string compact_time(std::int64_t unix_seconds) {
-  const std::time_t seconds = unix_seconds;
-  std::tm parts{};
-  ::gmtime_r(&seconds, &parts);
-  std::string text(32, '\0');
-  text.resize(std::strftime(text.data(), text.size(), "%Y%m%dT%H%M%SZ", &parts));
-  return text;
+  return encoding::format_utc("{:%Y%m%dT%H%M%SZ}",
+                              std::chrono::sys_seconds{std::chrono::seconds{unix_seconds}});
 }
 
 s3_route redirected(const s3_route& from, const std::string& location) {

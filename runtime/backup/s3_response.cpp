@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/backup/s3_response.hpp"
 
+#include "runtime/encoding/utc_time.hpp"
+
 #include <boost/property_tree/ptree.hpp>
 #include <boost/property_tree/xml_parser.hpp>
 
@@ -56,10 +58,7 @@ boost::property_tree::ptree parse_xml(const std::string& text) {
 }
 
 std::optional<std::int64_t> seconds_of_timestamp(const std::string& text) {
-  std::tm parts{};
-  if (::strptime(text.c_str(), "%Y-%m-%dT%H:%M:%S", &parts) == nullptr)
-    return std::nullopt;
-  return ::timegm(&parts);
+  return encoding::parse_utc(text).transform([](auto time) { return time.time_since_epoch().count(); });
 }
 
 }  // namespace quorate::backups

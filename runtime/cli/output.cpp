@@ -3,6 +3,7 @@
 
 #include "runtime/encoding/controls.hpp"
 #include "runtime/encoding/hex.hpp"
+#include "runtime/encoding/utc_time.hpp"
 #include "runtime/encoding/utf8.hpp"
 
 #include <nlohmann/json.hpp>
@@ -180,12 +181,9 @@ std::string size_text(std::uint64_t bytes) {
 }
 
 std::string time_text(std::int64_t unix_seconds) {
-  const std::time_t time = unix_seconds;
-  std::tm parts{};
-  std::array<char, 64> text{};
-  if (::gmtime_r(&time, &parts) != nullptr)
-    std::strftime(text.data(), text.size(), "%Y-%m-%dT%H:%M:%SZ", &parts);
-  return text.data();
+  const auto time = std::chrono::sys_seconds{std::chrono::seconds{unix_seconds}};
+  constexpr std::chrono::sys_days last_day{std::chrono::year::max() / 12 / 31};
+  return encoding::format_utc("{:%FT%TZ}", std::min<std::chrono::sys_seconds>(time, last_day));
 }
 
 progress_line::progress_line() : enabled_(isatty(STDERR_FILENO) != 0) {}

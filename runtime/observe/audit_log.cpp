@@ -3,6 +3,7 @@
 
 #include "runtime/access/roles.hpp"
 #include "runtime/encoding/controls.hpp"
+#include "runtime/encoding/utc_time.hpp"
 #include "runtime/observe/audit_writer.hpp"
 
 #include <nlohmann/json.hpp>
@@ -22,15 +23,8 @@ constexpr std::size_t rejected_keys_max = 16;
 constexpr std::size_t rejected_action_bytes_max = 512;
 
 std::string time_now() {
-  const auto now = std::chrono::system_clock::now();
-  const auto ms = std::chrono::duration_cast<std::chrono::milliseconds>(now.time_since_epoch()).count();
-  const std::time_t seconds = ms / 1'000;
-  std::tm parts{};
-  ::gmtime_r(&seconds, &parts);
-  char text[40];
-  const auto length = std::strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%S", &parts);
-  std::snprintf(text + length, sizeof text - length, ".%03dZ", static_cast<int>(ms % 1'000));
-  return text;
+  return encoding::format_utc(
+      "{:%FT%TZ}", std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now()));
 }
 
 /// A refusal says who was kept out; everything else has to be there line by line.

@@ -2,6 +2,7 @@
 #include "runtime/base/tls/certificates.hpp"
 
 #include "runtime/base/tls/issued_certificates.hpp"
+#include "runtime/encoding/utc_time.hpp"
 
 #include "runtime/encoding/hex.hpp"
 
@@ -69,9 +70,7 @@ std::string text_of_time(const ASN1_TIME* time) {
   std::tm parts{};
   if (ASN1_TIME_to_tm(time, &parts) != 1)
     return "?";
-  std::array<char, 32> text{};
-  std::strftime(text.data(), text.size(), "%Y-%m-%d", &parts);
-  return text.data();
+  return encoding::format_utc("{:%F}", std::chrono::sys_seconds{std::chrono::seconds{::timegm(&parts)}});
 }
 
 own_certificate make_root(EVP_PKEY* key, const std::string& name) {

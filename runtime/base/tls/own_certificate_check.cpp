@@ -3,6 +3,7 @@
 
 #include "actors/wording.hpp"
 #include "runtime/base/tls/pem_files.hpp"
+#include "runtime/encoding/utc_time.hpp"
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
@@ -23,11 +24,8 @@ std::time_t unix_time(const ASN1_TIME* time) {
 }
 
 std::string utc_text(const ASN1_TIME* time) {
-  std::tm parts{};
-  ASN1_TIME_to_tm(time, &parts);
-  std::array<char, 32> text{};
-  std::strftime(text.data(), text.size(), "%Y-%m-%d %H:%M:%S UTC", &parts);
-  return text.data();
+  return encoding::format_utc("{:%F %T} UTC",
+                              std::chrono::sys_seconds{std::chrono::seconds{unix_time(time)}});
 }
 
 std::string quoted_name(const X509_NAME* name) {

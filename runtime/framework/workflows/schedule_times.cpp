@@ -2,6 +2,7 @@
 #include "runtime/framework/workflows/schedule_times.hpp"
 
 #include "actors/wording.hpp"
+#include "runtime/encoding/utc_time.hpp"
 #include "runtime/framework/replicated/actor_definition.hpp"
 
 #include <algorithm>
@@ -90,11 +91,6 @@ std::bitset<64> values_in(const cron_field& field, std::string_view text) {
   return values;
 }
 
-std::string digits(std::int64_t number, std::size_t count) {
-  const auto text = std::to_string(number);
-  return std::string(count - std::min(count, text.size()), '0') + text;
-}
-
 }  // namespace
 
 schedule_times schedule_times::every(std::int64_t interval_ms) {
@@ -169,15 +165,10 @@ std::int64_t schedule_times::up_to(std::int64_t time_ms) const {
 }
 
 std::string utc_text(std::int64_t time_ms) {
-  const std::chrono::sys_time<std::chrono::milliseconds> time{std::chrono::milliseconds{time_ms}};
-  const auto date = std::chrono::floor<std::chrono::days>(time);
-  const std::chrono::year_month_day day{date};
-  const std::chrono::hh_mm_ss clock{time - date};
-  const auto fraction = clock.subseconds().count();
-  return digits(int{day.year()}, 4) + '-' + digits(unsigned{day.month()}, 2) + '-' +
-         digits(unsigned{day.day()}, 2) + 'T' + digits(clock.hours().count(), 2) + ':' +
-         digits(clock.minutes().count(), 2) + ':' + digits(clock.seconds().count(), 2) +
-         (fraction != 0 ? '.' + digits(fraction, 3) : "") + 'Z';
+  constexpr std::string_view pattern = "{:%FT%TZ}";
+  const encoding::utc_milliseconds time{std::chrono::milliseconds{time_ms}};
+  const auto whole = std::chrono::floor<std::chrono::seconds>(time);
+  return time == whole ? encoding::format_utc(pattern, whole) : encoding::format_utc(pattern, time);
 }
 
 }  // namespace quorate

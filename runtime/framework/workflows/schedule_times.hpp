@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The times of an interval or of a cron expression. Replicas must agree on them, so no time zone or system library takes part.
+// The times of an interval or of a cron expression. Replicas must agree on them, so no time zone or locale takes part.
 #pragma once
 
 #include <bitset>
