@@ -220,7 +220,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: "quorate-users-c81836af"
+  name: "quorate-users-636974b1"
   labels:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/instance: "quorate"

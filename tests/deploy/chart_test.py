@@ -182,10 +182,6 @@ class ChartTest(unittest.TestCase):
         values = {"backup.s3.roleArn": "r"}
         self.assertEqual(s3_pods(values | missing), s3_pods(values))
 
-    def test_an_earlier_image_gets_no_option_that_it_lacks(self) -> None:
-        objects = render({"image.tag": "0.3.0", "restore.source": "/backups", "drain.when": "always"})
-        self.assertNotRegex(json.dumps(objects), "--if-running|--restored")
-
     def test_the_tag_of_a_users_program_is_not_taken_for_a_version(self) -> None:
         values = {"image.tag": "0.1.0", "image.quorateVersion": "0.6.0", "restore.source": "/backups"}
         self.assertIn("--restored", json.dumps(render(values)))

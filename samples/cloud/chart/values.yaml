@@ -6,8 +6,6 @@ image:
   repository: localhost/quorate
   # Default: the chart's appVersion.
   tag: ""
-  # The version of Quorate in the image, if the tag is that of your own program. Default: the tag.
-  quorateVersion: ""
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 

@@ -82,8 +82,3 @@ annotations:
     items: [{ key: ca.crt, path: ca.pem }, { key: tls.crt, path: {{ last . }}.pem }, { key: tls.key, path: {{ last . }}.key }]
     {{- end }}
 {{- end }}
-
-{{- /* Whether the image has a version before 0.4, which lacks `member trim --if-running` and `health --restored`. */}}
-{{- define "quorate.earlierImage" -}}
-{{ if regexMatch "^v?0\\.[0-3]([^0-9]|$)" (toString (.Values.image.quorateVersion | default .Values.image.tag)) }}true{{ end }}
-{{- end }}

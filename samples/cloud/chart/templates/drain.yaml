@@ -3,7 +3,7 @@
 {{- $name := include "quorate.name" . }}
 {{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "spec" "replicas" 0 }}
 {{- /* `helm template` cannot look the count up. Argo CD then runs the job at every sync, also before the first. */}}
-{{- $unknown := not (or $running (include "quorate.earlierImage" .)) }}
+{{- $unknown := not $running }}
 {{- /* A rollback runs the hooks that were rendered for its target, when nobody knew the later count. */}}
 {{- $events := "pre-rollback" }}
 {{- if or (eq .Values.drain.when "always") $unknown (gt (int $running) (int .Values.replicaCount)) }}

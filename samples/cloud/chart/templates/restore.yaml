@@ -29,7 +29,7 @@
 {{- if and .Values.restore.source (ne .Values.restore.step "cluster") }}
 {{- /* Not a hook, so that it also runs if Helm times out. */}}
 {{ include "quorate.plainJob" (list . "-restore" (include "quorate.restorePod" .)) }}
-{{- if not (or .Values.plainManifest (include "quorate.earlierImage" .)) }}
+{{- if not .Values.plainManifest }}
 ---
 # Keeps Helm from reporting success before the data is back.
 apiVersion: batch/v1
