@@ -68,6 +68,9 @@ def main() -> int:
             is_ours = "EUSAGE" in installed.stdout or "EINTEGRITY" in installed.stdout
             print(installed.stdout if is_ours else "SKIPPED: typescript: npm cannot fetch its packages")
             return 1 if is_ours else 77
+        # The generator needs the JavaScript API of TypeScript 6, whose package also has a program named tsc.
+        compiler = npm(project, "run", "--silent", "build", "--", "--version").stdout
+        assert compiler.startswith("Version 7."), compiler
         config = cluster.path / "store.conf"
         config.write_text(cluster.config())
         [node] = cluster.nodes
