@@ -9,7 +9,7 @@
  * @property {boolean} moving
  * @property {boolean} available
  * @property {string} why what it waits for
- * @property {{node: string, member: boolean, state: string}[]} [replicas]
+ * @property {{node: string, member: boolean, state: string}[]} replicas
  * @property {number} [bytes]
  * @property {number} [keys]
  * @property {number} [writes_per_second]
@@ -56,7 +56,7 @@
  * @param {Shard} shard
  */
 export const impairedOf = shard =>
-  (shard.replicas ?? []).filter(one => one.member && one.state !== "serving" && one.state !== "starting");
+  shard.replicas.filter(one => one.member && one.state !== "serving" && one.state !== "starting");
 
 /**
  * @param {Shard} shard

@@ -6,7 +6,8 @@ function stableKeyspace(name, count, nodes) {
   const replicas = Math.min(3, nodes.length);
   const shards = Array.from({length: count}, (_, shard) => {
     const members = Array.from({length: replicas}, (_, i) => nodes[(shard * 7 + i) % nodes.length].name);
-    return {shard, members, target: members, moving: false, available: true, why: ""};
+    const serving = members.map(node => ({node, member: true, state: "serving"}));
+    return {shard, members, target: members, replicas: serving, moving: false, available: true, why: ""};
   });
   return {name, machine: "key_value", protocol: "mencius", replicas, stable: true, dropping: false, shards};
 }

@@ -210,7 +210,7 @@ fetch_zookeeper() {
 fetch_restate() {
   command -v npm >/dev/null || die "Restate comes from npm, which is not installed. Install Node.js and npm."
   quietly npm install --prefix "$staging" --ignore-scripts --no-audit --no-fund \
-    "@restatedev/restate-server-linux-$(node --print process.arch)@1.8.1" @restatedev/restate-sdk@1.17.2
+    "@restatedev/restate-server-linux-$(node --print process.arch)@1.8.1" @restatedev/restate-sdk@1.18.4
   find "$staging/node_modules" -type f -name restate-server -exec mv {} "$staging" \;
   quietly "$staging/restate-server" --version
 }
