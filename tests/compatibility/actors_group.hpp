@@ -19,6 +19,11 @@
 
 namespace quorate::testing {
 
+/// Returns a trace_link with fixed IDs, and no handler before it.
+inline std::string sample_trace() {
+  return std::string(24, 't') + std::string(2, '\0');
+}
+
 class actors_store final : public memory_store {
 public:
   explicit actors_store(transcript& run) : run_(run) {}
@@ -37,11 +42,12 @@ public:
   static constexpr std::uint32_t shard_count = 2;
 
   struct setup {
-    std::string keyspace;  ///< empty: group 0
+    std::string keyspace = {};  ///< empty: group 0
     std::uint32_t shard = 0;
     std::uint32_t level = recorded_level;
     bool has_users = false;
     bool has_earlier_program = false;  ///< one member lacks some features until `upgrade`
+    std::vector<replicated_actor> (*program)() = actors_program::all_actors;
   };
 
   actors_group(setup given, transcript& run) : setup_(std::move(given)), run_(run), store_(run) {
@@ -100,12 +106,7 @@ public:
     return outcomes;
   }
 
-  std::string query(std::string_view request) {
-    const auto body = is_shard() ? with_scope({}, request) : payload{std::string{request}};
-    auto answer = machine_->query(body.view(), machine_view{store_});
-    run_.add("query " + std::string{to_string(answer.code)}, answer.body);
-    return std::move(answer.body);
-  }
+  std::string query(std::string_view request) { return ask(request).body; }
 
   /// Returns the first rows of a table, as an administrator sees them.
   effect_wire::Listing list(effect_wire::Selection::Table table) {
@@ -114,6 +115,18 @@ public:
     wanted.set_limit(12);
     const auto request = static_cast<char>(actor_service) + std::string{inspection_query};
     return effect_rows::parse<effect_wire::Listing>(query(request + wanted.SerializeAsString()));
+  }
+
+  /// Returns the first rows of an entity, or none if it belongs to another group.
+  std::vector<effect_wire::EntityRow> entity_rows(const effect_wire::Selection& entity) {
+    effect_wire::Inspection wanted;
+    *wanted.mutable_of() = entity;
+    wanted.set_limit(12);
+    const auto request = static_cast<char>(actor_service) + std::string{entity_query};
+    effect_wire::Entity page;
+    if (const auto answer = ask(request + wanted.SerializeAsString()); answer.code == errc::ok)
+      REQUIRE(page.ParseFromString(answer.body));
+    return {page.rows().begin(), page.rows().end()};
   }
 
   /// Returns the commands after which all members have the current program, and the level is one higher.
@@ -150,6 +163,13 @@ public:
   }
 
 private:
+  machine_answer ask(std::string_view request) {
+    const auto body = is_shard() ? with_scope({}, request) : payload{std::string{request}};
+    auto answer = machine_->query(body.view(), machine_view{store_});
+    run_.add("query " + std::string{to_string(answer.code)}, answer.body);
+    return answer;
+  }
+
   static command as_command(const wire::Change& change) {
     command made;
     made.kind = command_kind::change_cluster;
@@ -158,7 +178,7 @@ private:
   }
 
   [[nodiscard]] std::unique_ptr<state_machine> make_machine() const {
-    auto machine = actor_machine(actors_program::all_actors())();
+    auto machine = actor_machine(setup_.program())();
     if (!is_shard())
       return machine;
     dynamic_cast<shard_aware&>(*machine).set_shard(setup_.keyspace, setup_.shard);

@@ -110,6 +110,9 @@ struct rover : scripted {
 /// Takes nothing back, so its failed messages become dead letters.
 struct teller : scripted {
   static constexpr std::string_view keyspace = "bank";
+
+  using scripted::key;
+  static std::string key(const Script&) { return "a"; }
 };
 
 struct office : scripted {

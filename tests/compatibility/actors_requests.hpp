@@ -3,6 +3,7 @@
 #pragma once
 
 #include "runtime/framework/effects/effect_tables.hpp"
+#include "runtime/framework/effects/entity_requests.hpp"
 #include "tests/compatibility/actors_group.hpp"
 #include "tests/compatibility/draws.hpp"
 
@@ -55,6 +56,8 @@ public:
     const auto draw = random_.below(100);
     if (read_effects_head(group_.rows()).paused() && random_.chance(70)) {
       change.set_action(Repair::RESUME);
+    } else if (random_.chance(20)) {
+      correct_entity(change);
     } else if (draw < 30) {
       select_letters(change, pick(random_, tables));
     } else if (draw < 52) {
@@ -91,6 +94,24 @@ private:
     change.set_from(letter.number());
     if (random_.chance(70))
       change.set_before(letter.number() + random_.between(1, 3));
+  }
+
+  /// Rewrites or erases one of an entity's rows, or adds a value.
+  void correct_entity(Repair& change) {
+    change.set_action(Repair::CORRECT);
+    change.mutable_of()->set_actor(group_.choose_actor(random_));
+    change.mutable_of()->set_key(pick(random_, actors_program::entity_names));
+    effect_wire::EntityRow row;
+    row.set_name("note");
+    if (const auto rows = group_.entity_rows(change.of()); !rows.empty()) {
+      row = pick(random_, rows);
+      change.set_version(random_.chance(85) ? row_version(row.value()) : 1);
+    }
+    if (random_.chance(30))
+      row.clear_value();
+    else if (!row.has_value())
+      row.set_value("corrected");
+    change.set_row(row.SerializeAsString());
   }
 
   void select_consumer(Repair& change) {

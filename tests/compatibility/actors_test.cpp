@@ -2,6 +2,7 @@
 // Random commands for replicated actors in group 0 and two shards, with their timers, messages, consumers and repairs.
 #include "actors/hash.hpp"
 #include "runtime/access/access.pb.h"
+#include "runtime/replica/program_state.hpp"
 #include "tests/compatibility/actors_group.hpp"
 #include "tests/compatibility/actors_requests.hpp"
 #include "tests/compatibility/draws.hpp"
@@ -16,7 +17,7 @@ class actors_workload {
 public:
   actors_workload(prng& random, transcript& run) : random_(random) {
     actors_group::setup setup;
-    setup.level = random_.chance(70) ? recorded_level : pick(random_, 5, recorded_level - 1);
+    setup.level = random_.chance(50) ? recorded_level : pick(random_, 5, recorded_level - 1);
     setup.has_users = random_.chance(40);
     setup.has_earlier_program = random_.chance(30);
     groups_.emplace_back(setup, run);
@@ -83,6 +84,8 @@ private:
   }
 
   command next_command(actors_group& group) {
+    if (random_.chance(0.5))
+      return program_command();
     const auto draw = random_.below(100);
     const auto has_effects = group.level() >= actor_effects_level;
     auto made = draw < 48 || !has_effects ? call(group)
@@ -95,6 +98,35 @@ private:
     // A command has no time if it was proposed just before the level was raised. A clock may be far ahead.
     if (has_effects && !random_.chance(0.5))
       made.time_ms = random_.chance(0.1) ? now_ms_ + 60'000 : now_ms_ - random_.below(100);
+    return made;
+  }
+
+  /// A member announces its program, or reports a dispute or a crash. Below level 9 this has no effect.
+  command program_command() {
+    wire::ProgramCommand request;
+    wire::HandlerCall call;
+    call.set_actor(pick(random_, actors_program::actor_names));
+    call.set_message("Named");
+    call.set_index(random_.below(100));
+    const auto node = pick(random_, 1, 2);
+    const auto program = random_.between(1, 2);
+    if (const auto draw = random_.below(100); draw < 60) {
+      request.mutable_announce()->set_node(node);
+      request.mutable_announce()->set_program(program);
+      request.mutable_announce()->set_confirms(random_.chance(30));
+    } else if (draw < 70) {
+      *request.mutable_dispute() = call;
+    } else if (draw < 85) {
+      request.mutable_crash()->set_node(node);
+      request.mutable_crash()->set_program(program);
+      *request.mutable_crash()->mutable_call() = call;
+    } else {
+      request.set_clear_below(call.index());
+    }
+    command made;
+    made.id.session = no_session;
+    made.kind = command_kind::program;
+    made.body = payload{request.SerializeAsString()};
     return made;
   }
 
@@ -135,6 +167,8 @@ private:
       request = new_request(group);
     if (random_.chance(10))
       request.body = awaiting_event(request.body);
+    if (random_.chance(10))
+      request.body = with_trace(request.body, sample_trace());
     if (random_.chance(3) && retried_.first == &group) {
       auto again = from_client(group, retried_.second.body.view(), retried_.second.key);
       again.idempotency = retried_.second.idempotency;
@@ -234,16 +268,16 @@ private:
 }  // namespace
 
 TEST_CASE("replicated actors and their effects write what the last release wrote") {
-  check_against_release("actors", 25, [](prng& random, transcript& run) {
+  check_against_release("actors", 40, [](prng& random, transcript& run) {
     actors_workload workload{random, run};
     for (int i = 0; i < 200; ++i)
       workload.step();
   });
 }
 
-TEST_CASE("a repair's field 60 is opaque to all but a correction, as it was to the last release") {
+TEST_CASE("a repair's field 60 is opaque to all but a correction") {
   using effect_wire::Repair;
-  for (const auto level : {recorded_level, recorded_level + 1}) {
+  for (const auto level : {entity_admin_level - 1, entity_admin_level}) {
     transcript run;
     actors_group::setup setup;
     setup.level = level;
@@ -261,7 +295,7 @@ TEST_CASE("a repair's field 60 is opaque to all but a correction, as it was to t
     };
     CHECK(send(Repair::PAUSE) == errc::ok);
     CHECK(read_effects_head(group.rows()).paused());
-    CHECK(send(Repair::CORRECT) == (level == recorded_level ? errc::ok : errc::invalid_command));
+    CHECK(send(Repair::CORRECT) == (level < entity_admin_level ? errc::ok : errc::invalid_command));
   }
 }
 

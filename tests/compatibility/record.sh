@@ -4,7 +4,7 @@
 # Compiles this folder's workloads against the last release in build/recorded, and rewrites results/ with its digests.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-readonly release=0d2d66a
+readonly release=41772bc6
 readonly folder=$PWD/tests/compatibility
 readonly source=$PWD/build/recorded/$release
 

@@ -51,7 +51,7 @@ public:
         data_(random, shards_ != 0), administration_(random), state_(run) {
     machine_name_ = random_.chance(70) ? "services" : random_.chance(80) ? "key_value" : "append_log";
     const auto oldest = shards_ != 0 ? shards_level : strict_access_level;
-    founding_.set_level(random_.chance(65) ? recorded_level : pick(random_, oldest, recorded_level - 1));
+    founding_.set_level(random_.chance(50) ? recorded_level : pick(random_, oldest, recorded_level - 1));
     founding_.set_protocol("mencius");
     founding_.set_lag_max(1'000);
     founding_.set_plan(shards_ != 0 ? 1 : 0);
@@ -310,7 +310,7 @@ private:
 
 TEST_CASE("the built-in machines, users and epochs write what the last release wrote") {
   services_tally tally;
-  check_against_release("services", 120, [&](prng& random, transcript& run) {
+  check_against_release("services", 150, [&](prng& random, transcript& run) {
     services_workload workload{random, run, tally};
     if (random.chance(15))
       workload.import_keys();

@@ -16,9 +16,14 @@ namespace quorate::testing {
 
 namespace {
 
+constexpr std::uint32_t first_split_level = 8;
+
 class split_workload {
 public:
-  split_workload(prng& random, transcript& run) : random_(random), run_(run) { start_machine(); }
+  split_workload(prng& random, transcript& run)
+      : random_(random), run_(run), level_(pick(random, first_split_level, recorded_level)) {
+    start_machine();
+  }
 
   void write() {
     const auto key = own_key();
@@ -65,7 +70,7 @@ private:
 
   void change(const std::function<void(machine_state&)>& work) {
     const machine_view below{rows_};
-    batch_state state{&below, recorded_level};
+    batch_state state{&below, level_};
     work(state);
     store_batch writes;
     state.keep(writes, store_keys::machine);
@@ -76,6 +81,7 @@ private:
 
   prng& random_;
   transcript& run_;
+  std::uint32_t level_;
   memory_store rows_;
   std::unique_ptr<key_value> machine_;
   std::uint32_t shard_ = 0;
@@ -86,7 +92,7 @@ private:
 }  // namespace
 
 TEST_CASE("a split key-value shard writes what the last release wrote") {
-  check_against_release("split", 8, [](prng& random, transcript& run) {
+  check_against_release("split", 12, [](prng& random, transcript& run) {
     split_workload workload{random, run};
     for (auto left = pick(random, 1'000, 2'000); left > 0; --left)
       workload.write();

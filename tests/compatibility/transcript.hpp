@@ -18,7 +18,7 @@
 namespace quorate::testing {
 
 /// The newest feature level of the recorded release.
-inline constexpr std::uint32_t recorded_level = 8;
+inline constexpr std::uint32_t recorded_level = 9;
 
 /// A digest of one run. With QUORATE_TRACE=1, each entry is also printed, so that two builds' output can be compared.
 class transcript {
