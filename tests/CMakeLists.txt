@@ -120,7 +120,9 @@ add_test(NAME docs_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/docs/run.py" "${PRO
 # It uses the Prometheus that observe_test fetches.
 set_tests_properties(docs_test PROPERTIES DEPENDS observe_test)
 add_test(NAME released_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/released/run.py" "${PROJECT_BINARY_DIR}")
-add_test(NAME upgrade_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/upgrade" 4716c50)
+add_executable(released_program released/41772bc/program/main.cpp)
+target_link_libraries(released_program PRIVATE quorate::quorate)
+quorate_compile_quickly(released_program)
 add_test(NAME etcd_clients_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/etcd/run.py" "${PROJECT_BINARY_DIR}")
 add_test(NAME smoke_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/scenarios/run.py" "${PROJECT_BINARY_DIR}" smoke)
 add_test(NAME tiers_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/tiers_test.py" "${PROJECT_BINARY_DIR}")
@@ -156,10 +158,9 @@ endif()
 
 # Every event in a cluster's life, with all features on.
 add_test(NAME lifecycle_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/lifecycle/run.py" "${PROJECT_BINARY_DIR}")
-foreach(release IN ITEMS 0d2d66a 95101da 154213a 9d0d5fa)
-  add_test(NAME upgrade_${release}_test
-    COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/lifecycle/run.py" "${PROJECT_BINARY_DIR}" --from=${release})
-endforeach()
+set(upgrade "${CMAKE_CURRENT_SOURCE_DIR}/lifecycle/run.py" "${PROJECT_BINARY_DIR}" --from=41772bc6)
+add_test(NAME upgrade_test COMMAND ${upgrade})
+add_test(NAME upgrade_level_8_test COMMAND ${upgrade} --level=8 upgrade)
 
 # Power losses, on disks that a library which is loaded into the nodes records.
 quorate_test(power quorate::testing_processes)

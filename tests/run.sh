@@ -151,7 +151,6 @@ is_selected() {
 }
 
 declare -A rank=([quick]=0 [system]=1 [ci]=2 [full]=3)
-[[ $only != tidy_budget ]] || only=tiers_test # Its former name.
 known=(fuzzing)
 suites=()
 targets=()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""One data directory under etcd, release 0.3.0 and this build."""
+"""One data directory under etcd and this build, and the migration of one that release 0.3.0 wrote."""
 import itertools
 import shutil
 import subprocess
@@ -77,16 +77,15 @@ class EarlierRelease(unittest.TestCase):
     def move_in(self):
         return write_with(self.release, write_with(ETCD, self.node, "old"), "new")
 
-    def assert_others_fail(self):
-        for program in (self.release, ETCD):
-            self.assertFalse(serves(install(self.node, program).start()), program)
+    def assert_etcd_fails(self):
+        self.assertFalse(serves(install(self.node, ETCD).start()))
 
-    def test_they_fail_on_a_new_directory_and_on_a_copy_of_member(self):
+    def test_etcd_fails_on_a_new_directory_and_on_a_copy_of_member(self):
         member = write_with(CURRENT, self.node, "new").directory / "member"
-        self.assert_others_fail()
+        self.assert_etcd_fails()
         self.node.directory = self.cluster.path / "copy"
         copy_without_times(member, self.node.directory / "member")
-        self.assert_others_fail()
+        self.assert_etcd_fails()
         self.assertEqual(city(install(self.node, CURRENT).start()), "new")
 
     def test_a_copy_migrates_unless_etcd_has_written_to_it(self):
@@ -95,18 +94,7 @@ class EarlierRelease(unittest.TestCase):
         self.assertIn("two versions", install(write_with(ETCD, node, "other"), CURRENT).refusal())
         self.assertEqual(city(node.start("--data-dir=copy")), "new")
 
-    def test_etcd_still_fails_after_the_documented_rollback(self):
-        node = write_with(CURRENT, self.move_in(), "newer")
-        manual = (RELEASED.parent.parent / "docs/operations/upgrading.md").read_text()
-        commands = manual.split("cd /var/lib/etcd\n")[1].split("```")[0]
-        subprocess.run(["sh", "-ec", commands], cwd=node.directory, check=True)
-        self.assertFalse(serves(install(node, ETCD).start()))
-        for program in (self.release, CURRENT):
-            self.assertEqual(city(install(node, program).start()), "newer")
-            node.stop()
-        self.assert_others_fail()
-
-    def test_a_kill_at_any_step_of_the_migration_leaves_one_version(self):
+    def test_a_kill_at_any_step_of_the_migration_loses_nothing(self):
         node = self.move_in()
         original = node.directory.rename(self.cluster.path / "original")
         for step in itertools.count(1):
@@ -116,10 +104,8 @@ class EarlierRelease(unittest.TestCase):
             self.assertFalse(serves(node))
             is_migrated = not list(node.directory.glob("identity*"))
             if b"Quorate" in (node.directory / "member/snap/db").read_bytes():
-                self.assert_others_fail()
-            else:
-                self.assertEqual(city(install(node, self.release).start()), "new", step)
-            self.assertEqual(city(install(node.kill(), CURRENT).start()), "new", step)
+                self.assert_etcd_fails()
+            self.assertEqual(city(install(node, CURRENT).start()), "new", step)
             shutil.rmtree(node.kill().directory)
             if is_migrated:
                 break

@@ -4,9 +4,11 @@ import json
 import os
 import shutil
 import subprocess
+from pathlib import Path
+from typing import NamedTuple
 
 from archived_cluster import newest_level
-from cluster import BUILD, FULL_RUN, Cluster, Node, wait_until
+from cluster import BUILD, FULL_RUN, ROOT, Cluster, Node, wait_until
 
 KEYSPACE = "shop"
 IN_KEYSPACE = f"/keyspaces/{KEYSPACE}"
@@ -14,6 +16,7 @@ SHARDS = 3
 RESERVE_BYTES = 32 << 20
 DISK_BYTES = 2 << 30
 ACTOR_NODE = "tests/scenarios/actor_node/actor_node"
+LEVEL_3_SNAPSHOT = ROOT / "tests/released/4716c50/snapshot.tar.xz"
 # The log is short, so that a node that was away needs a snapshot. Moves are slow, so that a command that
 # returns before they end is noticed.
 SETTINGS = f"""limits {{ log-entries = 1000, log-bytes = 2MiB, store-memory = 24MiB,
@@ -24,6 +27,42 @@ audit {{ writes = true }}"""
 
 def level_of(build):
     return newest_level(build / ACTOR_NODE)
+
+
+def set_level(cluster, level, **settings):
+    def is_accepted():
+        result = cluster.cli("--timeout=60s", "level", str(level), **settings)
+        # As the manual says, a member may not have reported its new version yet.
+        assert result.returncode == 0 or b"upgrade it first" in result.stderr, result.stderr
+        return result.returncode == 0
+
+    wait_until("all nodes to report their version", is_accepted)
+    wait_until("the level", lambda: cluster.nodes[0].ok("GET", "/cluster").json()["level"] == level)
+
+
+class Origin(NamedTuple):
+    """The programs and the feature level with which a cluster begins."""
+    build: Path
+    level: int
+
+    def start(self, cluster, **settings):
+        """Starts the cluster's nodes for the first time, and returns them once they are ready."""
+        if self.level == level_of(self.build):
+            return cluster.start(**settings)
+        # A new cluster has the highest level, but a restored one has that of its snapshot.
+        subprocess.run(["tar", "-xJf", LEVEL_3_SNAPSHOT, "--no-same-owner", "--warning=no-timestamp",
+                        "snapshot"], cwd=cluster.path, check=True)
+        first, *others = cluster.nodes
+        first.start("--restore=snapshot", **settings).wait_until_ready()
+        through_first = {"build": self.build, "QUORATE_ENDPOINTS": first.address}
+        set_level(cluster, self.level, **through_first)
+        if cluster.tls:
+            first.ok("PUT", "/access/mode", {"mode": "users"})
+        for node in others:
+            node.start(f"--join={first.address}", **settings)
+            result = cluster.cli("--timeout=60s", "member", "add", node.name, "--wait=80s", **through_first)
+            assert result.returncode == 0, result.stderr
+        return [node.wait_until_ready() for node in cluster.nodes]
 
 
 class Machine(Node):
@@ -69,25 +108,23 @@ class Machine(Node):
             assert response.status in (200, 503), response.body
             return response.status == 200
 
-        if self.build == BUILD or level_of(self.build) >= 6:
-            wait_until(f"{self.name} and its shards to be ready", ready)
-        else:
-            self.wait_until_ready().wait_until_stable(KEYSPACE)
+        wait_until(f"{self.name} and its shards to be ready", ready)
         return self
 
 
 class Deployment(Cluster):
     """Has TLS, users, the etcd port, a keyspace, the plain actor `bank` and the sharded actor `savings`."""
 
-    def __init__(self, protocol, build):
+    def __init__(self, protocol, origin):
         super().__init__(size=0, protocol=protocol, settings=SETTINGS, tls=False, etcd=True)
         self.tls = True
+        self.origin = origin
         self.current_protocol = protocol
         self.names_used = 0
         self.token = None
         self.run_cert("init", "demo", "n1")
         for _ in range(3):
-            self.add_node().build = build
+            self.add_node().build = origin.build
 
     def add_node(self, **settings):
         self.names_used += 1
@@ -105,7 +142,7 @@ class Deployment(Cluster):
         return [node for node in self.nodes if node.votes]
 
     def bootstrap(self):
-        first = self.start()[0]
+        first = self.origin.start(self)[0]
         self.admin("keyspace", "create", KEYSPACE, f"--shards={SHARDS}", "--machine=services", "--wait=80s")
         grants = [{"verbs": ["read", "write"], "prefix": "app/", **where}
                   for where in ({}, {"keyspace": KEYSPACE})]

@@ -8,10 +8,10 @@ from dataclasses import dataclass
 
 from cluster import BUILD, TIMEOUT_SECONDS, wait_until
 from damaged_state_test import flip_bit
-from deployment import ACTOR_NODE, IN_KEYSPACE, KEYSPACE, RESERVE_BYTES, SHARDS, Deployment, level_of
+from deployment import ACTOR_NODE, IN_KEYSPACE, KEYSPACE, RESERVE_BYTES, SHARDS, Deployment
 from reports import check_degraded, check_replicas_of, has_replica, serves, shards_of, wait_for_doctor
 from tenant import Tenant
-from upgrades import check_no_divergence, level_6_features, raise_level, rollout_builds
+from upgrades import check_no_divergence, count_and_backup_checks, raise_level, rollout_builds
 from workload import Workload
 
 WAIT = "--wait=80s"
@@ -46,8 +46,8 @@ def admit(cluster, member, nodes):
 def upgrade(life):
     """All nodes are upgraded, rolled back and upgraded again, one at a time. Then the level is raised."""
     cluster = life.cluster
-    earlier = cluster.nodes[0].build
-    checks = [life.tenant.check, *level_6_features(cluster, earlier)] if level_of(earlier) >= 6 else []
+    earlier = cluster.origin
+    checks = [life.tenant.check, *count_and_backup_checks(cluster)]
     for build in rollout_builds(earlier):
         with life.load.running():
             for node in cluster.nodes:

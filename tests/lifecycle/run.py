@@ -18,6 +18,7 @@ from pathlib import Path
 HERE = Path(__file__).resolve().parent
 PROTOCOLS = ("mencius", "paxos", "raft")
 SKIPPED = 77
+LEVEL_MIN = 6
 
 
 def build_release(commit):
@@ -31,9 +32,9 @@ def build_release(commit):
 
 
 def live(seed, names, earlier):
-    """Runs one cluster through the named events. With an earlier build, the upgrade comes first."""
+    """Runs one cluster through the named events. With an earlier Origin, the upgrade comes first."""
     from cluster import BUILD
-    from deployment import Deployment
+    from deployment import Deployment, Origin, level_of
     from events import EVENTS, Life
     from reports import check_healthy, print_reports
     from tenant import Tenant
@@ -42,7 +43,7 @@ def live(seed, names, earlier):
     names = ["upgrade"] * bool(earlier) + [name for name in names if name != "upgrade"]
     protocol = PROTOCOLS[seed % len(PROTOCOLS)]
     print(f"seed {seed}, {protocol}: {' '.join(names)}", flush=True)
-    with Deployment(protocol, earlier or BUILD) as cluster:
+    with Deployment(protocol, earlier or Origin(BUILD, level_of(BUILD))) as cluster:
         cluster.bootstrap()
         life = Life(cluster, Workload(cluster), Tenant(cluster), random.Random(seed))
         life.load.fill()
@@ -83,24 +84,33 @@ def main():
     parser.add_argument("--seed", type=int, help="repeat the run of this seed")
     parser.add_argument("--from", dest="release", metavar="COMMIT",
                         help="build this release, start on it, and first upgrade, roll back and upgrade "
-                             "again (0d2d66a, 95101da, 154213a or 9d0d5fa)")
+                             "again (41772bc6 or later)")
     parser.add_argument("--from-build", metavar="BUILD_DIR", type=lambda path: Path(path).resolve(),
                         help="the same, starting on the programs of another build")
+    parser.add_argument("--level", type=int,
+                        help=f"the feature level before the upgrade, from {LEVEL_MIN} (default: the highest)")
     arguments = parser.parse_intermixed_args()
     # The modules of the scenarios read the build directory when they are imported.
     os.environ["QUORATE_BUILD"] = str(arguments.build.resolve())
     sys.path[1:1] = [str(HERE.parent / "scenarios"), str(HERE.parent / "released")]
     sys.dont_write_bytecode = True
     from cluster import FULL_RUN
+    from deployment import Origin, level_of
     from events import EVENTS
     from upgrades import upgrade_other_clusters
 
     if unknown := set(arguments.events) - set(EVENTS):
         parser.error(f"unknown event {unknown.pop()}; the events are: {' '.join(EVENTS)}")
-    if "upgrade" in arguments.events and not (arguments.release or arguments.from_build):
-        parser.error("the event upgrade needs --from=COMMIT or --from-build=BUILD_DIR")
+    is_upgrade = arguments.release or arguments.from_build
+    if not is_upgrade and ("upgrade" in arguments.events or arguments.level is not None):
+        parser.error("the event upgrade and --level need --from=COMMIT or --from-build=BUILD_DIR")
+    if arguments.level is not None and arguments.level < LEVEL_MIN:
+        parser.error(f"the load needs --level={LEVEL_MIN} or higher")
     enter_private_mounts()
-    earlier = build_release(arguments.release) if arguments.release else arguments.from_build
+    earlier = None
+    if is_upgrade:
+        programs = arguments.from_build or build_release(arguments.release)
+        earlier = Origin(programs, arguments.level or level_of(programs))
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that the nodes are stopped
     seeds = [0]
     if FULL_RUN:

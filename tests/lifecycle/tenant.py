@@ -11,7 +11,7 @@ LEASE = 4242
 
 
 class Tenant:
-    """Begins at the first check, because the name needs feature level 6."""
+    """Begins at the first check."""
 
     def __init__(self, cluster):
         self.cluster = cluster

@@ -6,42 +6,34 @@ from pathlib import Path
 
 from bank_client import GROUP_0, REMINDED, Bank, Group, Worker
 from cluster import BUILD, Cluster, Node, wait_until
-from deployment import ACTOR_NODE, Deployment, level_of
+from deployment import ACTOR_NODE, Deployment, Origin, level_of, set_level
 from etcd_mode import EtcdCluster
 from pools_rig import PoolCluster
 from split_workload import KEYSPACES, PRICE, SplitWorkload
 from workload import Client
 
 COUNTED_KEYS = 5_000  # A store keeps a count index from 4,096 keys on.
+VIRTUAL_ACTORS_LEVEL = 9
 
 
-def rollout_builds(earlier: Path) -> list[Path]:
+def rollout_builds(earlier: Origin) -> list[Path]:
     """Returns the builds that all nodes get in turn: an upgrade, a rollback, and the upgrade again."""
-    return [BUILD, earlier, BUILD]
+    return [BUILD, earlier.build, BUILD]
 
 
-def rollout(nodes: list[Node], earlier: Path) -> list[tuple[Node, Path]]:
+def rollout(nodes: list[Node], earlier: Origin) -> list[tuple[Node, Path]]:
     """Returns each restart of a rollout, as the node and the build that it gets."""
     return [(node, build) for build in rollout_builds(earlier) for node in nodes]
 
 
-def raise_level(cluster: Cluster, earlier: Path) -> None:
-    """Checks that the upgrade has kept the earlier build's feature level, and raises it if it can."""
-    def level() -> int:
-        return cluster.nodes[0].ok("GET", "/cluster").json()["level"]
-
-    def is_accepted() -> bool:
-        result = cluster.cli("--timeout=60s", "level", str(level_of(BUILD)))
-        # As the manual says, a member may not have reported its new version yet.
-        assert result.returncode == 0 or b"upgrade it first" in result.stderr, result.stderr
-        return result.returncode == 0
-
-    assert level() == level_of(earlier), level()
-    wait_until("all nodes to report their version", is_accepted)
-    wait_until("the newest level", lambda: level() == level_of(BUILD))
+def raise_level(cluster: Cluster, earlier: Origin) -> None:
+    """Checks that the upgrade has kept the feature level, and raises it if it can."""
+    level = cluster.nodes[0].ok("GET", "/cluster").json()["level"]
+    assert level == earlier.level, level
+    set_level(cluster, level_of(BUILD))
 
 
-def level_6_features(cluster: Deployment, earlier: Path) -> list[Callable[[], None]]:
+def count_and_backup_checks(cluster: Deployment) -> list[Callable[[], None]]:
     """Prepares the count index and encrypted backups. Returns checks that hold at each step of an upgrade."""
     def check_count() -> None:
         request = {"key": b"counted/", "range_end": b"counted0", "count_only": True}
@@ -51,14 +43,15 @@ def level_6_features(cluster: Deployment, earlier: Path) -> list[Callable[[], No
             assert count == COUNTED_KEYS, f"{node.name} counts {count} keys"
 
     def check_backup() -> None:
-        cluster.admin("backup", "create", "upgrade", "--key-file=backup.key", "--keep=1", build=earlier)
+        cluster.admin("backup", "create", "upgrade", "--key-file=backup.key", "--keep=1",
+                      build=cluster.origin.build)
         cluster.admin("backup", "verify", "upgrade", "--key-file=backup.key")
 
     with Client(cluster) as client:
         for first in range(0, COUNTED_KEYS, 100):
             puts = [{"request_put": {"key": b"counted/%d" % number}} for number in range(first, first + 100)]
             client.send("POST", "/v3/kv/txn", {"success": puts}, etcd=True)
-    cluster.admin("backup", "key", "backup.key", build=earlier)
+    cluster.admin("backup", "key", "backup.key", build=cluster.origin.build)
     return [check_count, check_backup]
 
 
@@ -70,11 +63,11 @@ def check_no_divergence(cluster: Cluster) -> None:
     wait_until("equal states", lambda: [divergences for _, _, divergences in states()] == [0])
 
 
-def upgrade_actor_effects(earlier: Path) -> None:
+def upgrade_actor_effects(earlier: Origin) -> None:
     """Timers and messages run during each restart. Consumers and a dead letter last through all of them."""
     places = {GROUP_0: ("", "local_orders"), Group("orders", 0): ("/keyspaces/orders", "orders")}
     with Cluster(tls=False) as cluster:
-        first = cluster.start(program=earlier / ACTOR_NODE, BANK_TIMERS="1")[0]
+        first = earlier.start(cluster, program=earlier.build / ACTOR_NODE, BANK_TIMERS="1")[0]
         first.ok("PUT", "/keyspaces/orders", {"shards": 1, "machine": "services"})
         first.wait_until_stable("orders")
         bank = Bank(first.address)
@@ -100,12 +93,12 @@ def upgrade_actor_effects(earlier: Path) -> None:
         check_no_divergence(cluster)
 
 
-def upgrade_actor_events(earlier: Path) -> None:
+def upgrade_actor_events(earlier: Origin) -> None:
     """A wait, a worker's lease and the retention limit last through each restart."""
     places = {GROUP_0: "", Group("orders", 0): "/keyspaces/orders"}
     worker = Worker("mailer", (REMINDED,), "only")
     with Cluster(tls=False) as cluster:
-        first = cluster.start(program=earlier / ACTOR_NODE, BANK_TIMERS="1")[0]
+        first = earlier.start(cluster, program=earlier.build / ACTOR_NODE, BANK_TIMERS="1")[0]
         first.ok("PUT", "/keyspaces/orders", {"shards": 1, "machine": "services"})
         first.wait_until_stable("orders")
         for group in places:
@@ -132,22 +125,24 @@ def upgrade_actor_events(earlier: Path) -> None:
         check_no_divergence(cluster)
 
 
-def upgrade_pools(earlier: Path) -> None:
+def upgrade_pools(earlier: Origin) -> None:
     """The earlier release's client calls a pool and a singleton throughout. No call runs twice.
 
-    The new program also has virtual actors, which start only with the new level.
+    The new program also has virtual actors, which start only at their feature level.
     """
     calls = ("client-work", "client-again", "client-write")
     with PoolCluster(tls=False) as cluster:
-        cluster.start(program=earlier / ACTOR_NODE, POOLS="process")
-        client = cluster.spawn("client", earlier / ACTOR_NODE, POOLS="client", **cluster.client_environment())
+        earlier.start(cluster, program=earlier.build / ACTOR_NODE, POOLS="process")
+        client = cluster.spawn("client", earlier.build / ACTOR_NODE, POOLS="client",
+                               **cluster.client_environment())
         cluster.wait_for_calls(*calls)
         for node, build in rollout(cluster.nodes, earlier):
             node.stop().start(program=build / ACTOR_NODE, POOLS="process", POOLS_KEYS="1").wait_until_ready()
             wait_until(f"a write through {node.name}", lambda: cluster.write(node) == "ok")
             cluster.wait_for_calls(*calls)
-            assert {cluster.call(one, "keyed/Work")[1] for one in cluster.nodes} == {"rejected"}
-        assert not cluster.lines("validity")
+            if earlier.level < VIRTUAL_ACTORS_LEVEL:
+                assert {cluster.call(one, "keyed/Work")[1] for one in cluster.nodes} == {"rejected"}
+                assert not cluster.lines("validity")
         raise_level(cluster, earlier)
         for node in cluster.nodes:
             cluster.holder(node, "keyed", key=node.name)
@@ -159,7 +154,7 @@ def upgrade_pools(earlier: Path) -> None:
         check_no_divergence(cluster)
 
 
-def upgrade_workflows_and_splits(earlier: Path) -> None:
+def upgrade_workflows_and_splits(earlier: Origin) -> None:
     """Runs stay open under load, and keyspaces double before, during and after the mixed versions."""
     errands = "/workflows/errand"
     counts = dict.fromkeys(KEYSPACES, 1)
@@ -182,7 +177,7 @@ def upgrade_workflows_and_splits(earlier: Path) -> None:
 
     with Cluster(tls=False) as cluster:
         cluster.token = None
-        first, second, third = cluster.start(program=earlier / ACTOR_NODE, WORKFLOWS="first")
+        first, second, third = earlier.start(cluster, program=earlier.build / ACTOR_NODE, WORKFLOWS="first")
         load = SplitWorkload(cluster)
         load.fill()
         # These wait for a signal and for a task through all steps.
@@ -215,28 +210,20 @@ def upgrade_workflows_and_splits(earlier: Path) -> None:
         assert not [path for node in cluster.nodes for path in node.directory.rglob("*diverged-*")]
 
 
-def upgrade_etcd_mode(earlier: Path) -> None:
+def upgrade_etcd_mode(earlier: Origin) -> None:
     """No request fails at a running member, and the members keep their IDs."""
     def install(build: Path) -> None:
         cluster.program.unlink()
         cluster.program.symlink_to(build / "runtime/node_runtime")
 
     with EtcdCluster(http=True) as cluster:
-        install(earlier)
+        install(earlier.build)
         first, second, _ = cluster.start()
         ids = [first.id_of(node) for node in cluster.nodes]
         for node, build in rollout(cluster.nodes, earlier):
             install(build)
             with (second if node is first else first).under_load() as written:
-                node.stop()
-                if build == earlier and level_of(earlier) == 6:
-                    # The rollback of docs/operations/upgrading.md.
-                    assert "not an etcd database" in node.refusal()
-                    for path in list(node.directory.glob("member/quorate/*")):
-                        path.rename(node.directory / path.name)
-                    (node.directory / "member/snap/db").unlink()
-                    (node.directory / "member/snap/db").symlink_to("missing/db")
-                node.start().wait_until_ready()
+                node.stop().start().wait_until_ready()
                 goal = len(written) + 20
                 wait_until("more writes", lambda: len(written) >= goal)
             assert int(node("kv/deleterange", key=b"load/", range_end=b"load0")["deleted"]) == len(written)
@@ -245,11 +232,12 @@ def upgrade_etcd_mode(earlier: Path) -> None:
         check_no_divergence(cluster)
 
 
-def upgrade_other_clusters(earlier: Path) -> None:
-    """Runs the upgrades of those features that the earlier release has."""
+def upgrade_other_clusters(earlier: Origin) -> None:
+    """Runs the upgrades of those features that the feature level has."""
+    # A cluster in etcd mode always begins at the highest level.
     for level, upgrade in ((6, upgrade_actor_effects), (7, upgrade_actor_events), (8, upgrade_pools),
-                           (8, upgrade_workflows_and_splits), (6, upgrade_etcd_mode)):
-        if level_of(earlier) < level:
+                           (8, upgrade_workflows_and_splits), (level_of(earlier.build), upgrade_etcd_mode)):
+        if earlier.level < level:
             continue
         start = time.monotonic()
         upgrade(earlier)

@@ -164,14 +164,17 @@ class Leases(Writes):
 
 class Appends(Writes):
     slots = 1
+    first = None  # The index of write 0. A cluster that begins with a snapshot has earlier entries.
 
     def write(self, client, number):
         response = client.send("POST", "/append_log", {"key": "k", "value": number}, self.once(number))
-        assert response.json()["index"] == number, response.body
+        if self.first is None:
+            self.first = response.json()["index"]
+        assert response.json()["index"] == self.first + number, response.body
 
     def read(self, client):
         count = 0
-        while entries := client.send("GET", f"/log?from={count}&limit=1000").json()["entries"]:
+        while entries := client.send("GET", f"/log?from={self.first + count}&limit=1000").json()["entries"]:
             assert [entry["value"] for entry in entries] == list(range(count, count + len(entries)))
             count += len(entries)
         return {0: count}

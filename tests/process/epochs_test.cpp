@@ -384,34 +384,6 @@ TEST_CASE("all nodes are restarted one after the other, and clients that ask aga
   REQUIRE(heal_and_check(cluster, seen) == "");
 }
 
-// tests/upgrade builds the earlier program.
-TEST_CASE("nodes of an earlier version are replaced by this one's under load" *
-          doctest::skip(std::getenv("QUORATE_EARLIER_RUNTIME") == nullptr)) {
-  process_cluster cluster{{.program = std::getenv("QUORATE_EARLIER_RUNTIME"), .product_timeouts = true}};
-  INFO(cluster.report());
-  REQUIRE(cluster.start());
-  append_history all;
-  for (std::size_t n = 1; n <= 3; ++n) {
-    auto other_ports = cluster.http_ports();
-    std::erase(other_ports, cluster.http_port(n));
-    append_clients others{"others" + std::to_string(n) + "-", other_ports, paced()};
-    // The earlier version may close a connection just as a request arrives, so these may get no response.
-    append_clients own{"own" + std::to_string(n) + "-", {cluster.http_port(n)}, paced()};
-    REQUIRE(wait_for_appends(own, 100));
-    REQUIRE(cluster.stop(n));
-    cluster.set_program(n, node_runtime_path());
-    cluster.launch(n);
-    REQUIRE(cluster.wait_healthy(n));
-    REQUIRE(wait_for_appends(own, 50));
-    all.add(own.stop());
-    auto seen = others.stop();
-    print("upgrade", seen);
-    CHECK(seen.count(append_fate::unknown) == 0);
-    all.add(std::move(seen));
-  }
-  REQUIRE(heal_and_check(cluster, all) == "");
-}
-
 }  // namespace
 
 }  // namespace epochs_test

@@ -20,6 +20,8 @@ from cluster import FULL_RUN, Cluster, wait_until  # noqa: E402
 
 MEMORY = "/dev/shm"
 PATIENCE_SECONDS = 90
+# By an archive's `sample`. Any other is in samples/.
+PROGRAMS = {None: "runtime/node_runtime", "41772bc/program": "tests/released_program"}
 
 
 def archive_names() -> list[str]:
@@ -39,7 +41,7 @@ class ArchivedCluster(Cluster):
         """`in_memory` saves the wait for the disk: an archive unpacks to about 100 MB."""
         self.expected = json.loads((HERE / f"{name}.json").read_text(encoding="utf-8"))
         self.sample: str | None = self.expected.get("sample")
-        usual = f"samples/{self.sample}/{self.sample}" if self.sample else "runtime/node_runtime"
+        usual = PROGRAMS.get(self.sample, f"samples/{self.sample}/{self.sample}")
         self.program = build / self.expected.get("program", usual)
         self.cli = build / "runtime/quorate"
         self.token: str | None = None
@@ -105,8 +107,9 @@ class ArchivedCluster(Cluster):
     def open(self) -> None:
         """Starts the nodes, restores the archive's backups, and logs in if it has users."""
         if (self.path / "target").exists():
-            self.start("--restore-if-empty=target", "--backup-key-file=backup.key")
-            self.run_cli("backup", "restore", "target", "--key-file=backup.key", "--wait=60s")
+            keys = [path.name for path in self.path.glob("backup.key")]
+            self.start("--restore-if-empty=target", *(f"--backup-key-file={key}" for key in keys))
+            self.run_cli("backup", "restore", "target", *(f"--key-file={key}" for key in keys), "--wait=60s")
         else:
             self.start(*(["--restore=snapshot"] if (self.path / "snapshot").exists() else []))
         for backup in sorted(self.path.glob("backups/*")):

@@ -24,7 +24,7 @@ from etcd_json import decoded, encoded, revision  # noqa: E402
 from etcd_mode import fingerprint  # noqa: E402
 
 FULL = os.environ.get("QUORATE_FULL") == "1"
-LAST_RELEASE = "0d2d66a"
+LAST_RELEASE = "41772bc"
 SINGLE_NODE = "22c6551/mencius-single"
 BOTH_FORMATS = (SINGLE_NODE, "4716c50/raft-killed")
 OTHER_USER = 54321

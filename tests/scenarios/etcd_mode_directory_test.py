@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""What installers and runbooks do to member/. tests/etcd/directory_suite.py adds etcd and release 0.3.0."""
+"""What installers and runbooks do to member/. tests/etcd/directory_suite.py adds etcd and data of 0.3.0."""
 import shutil
 import unittest
 
