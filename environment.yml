@@ -30,5 +30,6 @@ dependencies:
   - prometheus-cpp
   - rocksdb
   - spdlog
+  - uriparser
   - yaml-cpp
   - zlib

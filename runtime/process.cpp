@@ -137,7 +137,7 @@ int await_stop(running_node& node, start_report& report, std::chrono::steady_clo
   sigemptyset(&signals);
   for (const auto signal : {SIGTERM, SIGINT, SIGHUP, SIGUSR2})
     sigaddset(&signals, signal);
-  const auto& monitor = *node.parts().monitor;
+  const auto& monitor = node.monitor();
   const auto began = std::chrono::steady_clock::now();
   for (auto is_ready = false, is_reported = false;;) {
     if (!is_ready && monitor.has_been_ready()) {

@@ -10,7 +10,6 @@ namespace quorate::balancers {
 class local : public policy {
 public:
   [[nodiscard]] bool always_local() const override { return true; }
-  [[nodiscard]] bool always_local() const override { return true; }
   [[nodiscard]] std::size_t pick(std::string_view key, const choice& from, prng& random) override;
 };
 

@@ -2,6 +2,7 @@
 #include "runtime/backup/s3_client.hpp"
 
 #include "runtime/backup/digests.hpp"
+#include "runtime/base/sockets/url.hpp"
 #include "runtime/encoding/hex.hpp"
 #include "runtime/encoding/utc_time.hpp"
 
@@ -26,7 +27,7 @@ constexpr std::size_t s3_response_bytes_max = std::size_t{8} << 20;
 std::string encoded_path(const s3_settings& settings, const std::string& key) {
   auto path = settings.bucket_in_host ? "/" : "/" + settings.bucket + (key.empty() ? "" : "/");
   for (const auto c : key)
-    path += c == '/' ? "/" : http_client::percent_encoded({&c, 1});
+    path += c == '/' ? "/" : percent_encoded({&c, 1});
   return path;
 }
 
@@ -63,7 +64,7 @@ http_client::request signed_request(const s3_settings& settings, const s3_reques
   const auto& path = route.path;
   std::string query;
   for (const auto& [name, value] : what.query)
-    query += (query.empty() ? "" : "&") + name + "=" + http_client::percent_encoded(value);
+    query += (query.empty() ? "" : "&") + name + "=" + percent_encoded(value);
   auto canonical = what.method + "\n" + path + "\n" + query + "\n";
   std::string names;
   for (const auto& [name, value] : fields) {
@@ -143,13 +144,12 @@ s3_route redirected(const s3_route& from, const std::string& location) {
     url.insert(0, from.server.scheme == url_scheme::https ? "https:" : "http:");
   if (url.starts_with('/'))
     return {from.server, url};
-  const auto scheme_end = url.find("://");
-  if (scheme_end == std::string::npos)
+  const auto parts = split_url(url);
+  if (!parts)
     throw s3_error{"the store redirects to something that is not a URL; check AWS_ENDPOINT_URL"};
-  const auto path_at = url.find('/', scheme_end + 3);
   try {
-    s3_route to{http_client::parse_address(url.substr(0, path_at)),
-                path_at == std::string::npos ? "/" : url.substr(path_at)};
+    s3_route to{http_client::parse_address(url.substr(0, url.size() - parts->target.size())),
+                parts->target.empty() ? "/" : parts->target};
     if (from.server.scheme == url_scheme::https && to.server.scheme != url_scheme::https)
       throw s3_error{
           "the store redirects to http://" + to.server.text() +

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/backup/s3_credentials.hpp"
 
+#include "runtime/base/sockets/url.hpp"
+
 #include <boost/property_tree/ptree.hpp>
 
 #include <ctime>
@@ -16,7 +18,6 @@ constexpr std::int64_t session_seconds_max = std::int64_t{12} * 3'600;
 
 /// The request is not signed: the token authenticates it.
 http_client::request role_request(const web_identity& identity) {
-  using http_client::percent_encoded;
   try {
     return {"POST",
             "/",

@@ -72,10 +72,6 @@ std::string random_key() {
   return encoding::to_hex(bytes);
 }
 
-std::string percent_encoded(const std::string& text) {
-  return http_client::percent_encoded(text);
-}
-
 std::string endpoint_text(const http_client::address& node) {
   const auto* scheme = node.scheme == url_scheme::https ? "https://" : "http://";
   return node.scheme == url_scheme::unspecified ? node.text() : scheme + node.text();

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "runtime/base/http_client/connection.hpp"
+#include "runtime/base/sockets/url.hpp"
 
 #include <chrono>
 #include <functional>
@@ -148,8 +149,5 @@ private:
 
 /// Returns "host:port", with the scheme if the address has one.
 [[nodiscard]] std::string endpoint_text(const http_client::address& node);
-
-/// A text as one segment of a path, or one value in a query.
-[[nodiscard]] std::string percent_encoded(const std::string& text);
 
 }  // namespace quorate::cli

@@ -576,6 +576,10 @@ const cluster_spec& running_node::spec() const {
   return assembly_->boot_.spec;
 }
 
+const node_monitor& running_node::monitor() const {
+  return *assembly_->monitor_;
+}
+
 status running_node::start() {
   const logger_release release;
   return assembly_->start();

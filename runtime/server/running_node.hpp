@@ -126,6 +126,7 @@ public:
   [[nodiscard]] std::string fence() const;
   [[nodiscard]] data_backend& data();
   [[nodiscard]] admin_backend& admin();
+  [[nodiscard]] const node_monitor& monitor() const;
   /// The node's own actor system. Handles to its actors must not outlive the node.
   [[nodiscard]] caf::actor_system& system();
   /// The actor that serves the native client protocol.

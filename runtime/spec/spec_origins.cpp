@@ -2,33 +2,28 @@
 // Reads the origins of the web pages that may call the HTTP API.
 #include "actors/wording.hpp"
 #include "runtime/base/sockets/ip_address.hpp"
+#include "runtime/base/sockets/url.hpp"
 #include "runtime/encoding/number.hpp"
 #include "runtime/spec/spec_reader.hpp"
-
-#include <algorithm>
 
 namespace quorate {
 
 namespace {
 
 /// Returns "host", "host:port" or "[IPv6 address]:port" as a browser writes it, or nothing if it is malformed.
-std::optional<std::string> origin_authority(std::string_view text, std::uint16_t default_port) {
+std::optional<std::string> origin_authority(const url_parts& url) {
+  const std::uint16_t default_port = url.scheme == "https" ? 443 : 80;
   auto port = default_port;
-  if (const auto colon = text.rfind(':'); colon != std::string_view::npos && !text.ends_with(']')) {
-    if (!encoding::parse_number(text.substr(colon + 1), port) || port == 0)
-      return std::nullopt;
-    text = text.substr(0, colon);
-  }
-  const auto bracketed = text.starts_with('[') && text.ends_with(']');
-  if (bracketed)
-    text = text.substr(1, text.size() - 2);
-  // To a browser, localhost and 127.0.0.1 are different origins.
-  auto host = text == "localhost" ? std::optional{std::string{text}} : ip_address(text);
-  if (!host)
-    host = host_name(text);
-  if (!host || bracketed != host->contains(':'))
+  if (url.has_credentials || (url.port && (!encoding::parse_number(*url.port, port) || port == 0)))
     return std::nullopt;
-  return (bracketed ? '[' + *host + ']' : *host) + (port == default_port ? "" : ':' + std::to_string(port));
+  // To a browser, localhost and 127.0.0.1 are different origins.
+  auto host = url.host == "localhost" ? std::optional{url.host} : ip_address(url.host);
+  if (!host)
+    host = host_name(url.host);
+  if (!host)
+    return std::nullopt;
+  return (host->contains(':') ? '[' + *host + ']' : *host) +
+         (port == default_port ? "" : ':' + std::to_string(port));
 }
 
 /// Rewrites `text` as a browser sends it in the Origin header. Returns what is wrong with it, or an empty string.
@@ -41,18 +36,15 @@ std::string normalize_origin(std::string& text) {
     return R"(has a wildcard; list each origin, such as "https://app.example.com")";
   if (text == "null" || text.starts_with("file:"))
     return "would admit sandboxed pages of any site; serve the page over HTTP and list its origin";
-  const auto is_secure = text.starts_with("https://");
-  const std::string scheme = is_secure ? "https://" : "http://";
-  if (!text.starts_with(scheme))
+  if (!text.starts_with("https://") && !text.starts_with("http://"))
     return R"(must begin with https:// or http://, as in "https://app.example.com")";
-  const auto end = std::min(text.find_first_of("/?#", scheme.size()), text.size());
-  const auto authority = origin_authority(std::string_view{text}.substr(scheme.size(), end - scheme.size()),
-                                          is_secure ? 443 : 80);
-  if (!authority)
+  const auto url = split_url(text);
+  const auto authority = url.and_then(origin_authority);
+  if (!url || !authority)
     return R"(is not one origin such as "https://app.example.com:8443"; write an international name as xn--...)";
-  if (end < text.size() && text.substr(end) != "/")
-    return "has a path, but an origin covers a whole site; write " + quoted(scheme + *authority);
-  text = scheme + *authority;
+  text = url->scheme + "://" + *authority;
+  if (!url->is_root())
+    return "has a path, but an origin covers a whole site; write " + quoted(text);
   return {};
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The framing that the etcd port adds to HTTP, and its checks of requests.
 
+#include "runtime/base/sockets/url.hpp"
 #include "runtime/etcd/api/etcd.pb.h"
 #include "runtime/etcd/api/request_check.hpp"
 #include "runtime/etcd/grpc/grpc_framing.hpp"

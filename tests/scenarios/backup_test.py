@@ -104,7 +104,7 @@ class Directory(BackupCase):
 
         digits = self.key.read_text().strip()
         self.key.write_text(digits, "utf-16")
-        self.fails("save it as UTF-8", "key", "--show", self.key, status=2)
+        self.fails("save it as UTF-8", "key", "--show", self.key, code=2)
         self.key.write_text(f"# nightly\r\n {digits.upper()}\r\n", "utf-8-sig")
         self.assertEqual(self.backup("key", "--show", self.key)["key_id"], self.key_id)
         self.create(self.target)

@@ -28,7 +28,4 @@ struct address {
 /// Parses one or more addresses, separated by commas or white space. Throws std::invalid_argument.
 [[nodiscard]] std::vector<address> parse_addresses(std::string_view list);
 
-/// Escapes all but the unreserved characters of RFC 3986.
-[[nodiscard]] std::string percent_encoded(std::string_view text);
-
 }  // namespace quorate::http_client

@@ -1,24 +1,20 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/base/sockets/collector_place.hpp"
 
-#include "runtime/base/sockets/ip_address.hpp"
+#include "runtime/base/sockets/url.hpp"
+#include "runtime/encoding/number.hpp"
 
-#include <algorithm>
+#include <cstdint>
 
 namespace quorate {
 
 std::optional<collector_place> read_collector(std::string_view url) {
-  constexpr std::string_view scheme = "http://";
-  if (!url.starts_with(scheme))
+  const auto parts = split_url(url);
+  std::uint16_t port = 0;
+  if (!parts || parts->scheme != "http" || parts->has_credentials || parts->host.empty() ||
+      !encoding::parse_number(parts->port.value_or(""), port) || port == 0 || !parts->target.starts_with('/'))
     return std::nullopt;
-  url.remove_prefix(scheme.size());
-  const auto slash = url.find('/');
-  const auto place = split_endpoint(url.substr(0, slash));
-  const auto is_visible = [](char c) { return c > ' ' && c < '\x7f'; };
-  if (slash == std::string_view::npos || !place || place->first.empty() ||
-      !std::ranges::all_of(url, is_visible))
-    return std::nullopt;
-  return collector_place{place->first, std::to_string(place->second), std::string{url.substr(slash)}};
+  return collector_place{parts->host, std::to_string(port), parts->target};
 }
 
 }  // namespace quorate

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/base/sockets/service_url.hpp"
 
-#include "runtime/base/sockets/host_port.hpp"
 #include "runtime/base/sockets/ip_address.hpp"
+#include "runtime/base/sockets/url.hpp"
+#include "runtime/encoding/number.hpp"
 
 #include <algorithm>
-#include <cctype>
-#include <charconv>
 
 namespace quorate {
 
@@ -20,28 +19,20 @@ bool service_url::is_local() const {
 
 std::optional<service_url> parse_service_url(std::string_view text) {
   constexpr std::size_t url_bytes_max = 300;
-  const auto mark = text.find("://");
-  if (mark == std::string_view::npos || text.size() > url_bytes_max ||
-      !std::ranges::all_of(text, [](char c) { return c > ' ' && c <= '~'; }))
+  const auto parts = text.size() <= url_bytes_max ? split_url(text) : std::nullopt;
+  if (!parts)
     return std::nullopt;
-  std::string scheme{text.substr(0, mark)};
-  std::ranges::transform(scheme, scheme.begin(), [](char c) { return static_cast<char>(std::tolower(c)); });
-  auto rest = text.substr(mark + 3);
-  service_url url{std::string{text}, scheme.ends_with('s')};
-  if ((scheme == "unix" || scheme == "unixs") && !rest.empty()) {
-    url.socket_path = rest;
-    return url;
+  service_url url{std::string{text}, parts->scheme.ends_with('s')};
+  if (parts->scheme == "unix" || parts->scheme == "unixs") {
+    url.socket_path = text.substr(text.find("//") + 2);
+    return url.socket_path.empty() ? std::nullopt : std::optional{url};
   }
-  rest.remove_suffix(rest.ends_with('/') ? 1 : 0);
-  const auto parts = split_host_port(rest);
-  if ((scheme != "http" && scheme != "https") || !parts || parts->bracketed != parts->host.contains(':'))
+  if ((parts->scheme != "http" && parts->scheme != "https") || parts->has_credentials || !parts->is_root())
     return std::nullopt;
   auto host = ip_address(parts->host.empty() ? "0.0.0.0" : parts->host);
   if (!host)
     host = host_name(parts->host);
-  const auto* const end = parts->port.data() + parts->port.size();
-  const auto port = std::from_chars(parts->port.data(), end, url.port);
-  if (!host || port.ptr != end || port.ec != std::errc{})
+  if (!host || !encoding::parse_number(parts->port.value_or(""), url.port))
     return std::nullopt;
   url.host = std::move(*host);
   return url;

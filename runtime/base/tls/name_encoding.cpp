@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/base/tls/name_encoding.hpp"
 
+#include "runtime/base/sockets/url.hpp"
 #include "runtime/encoding/hex.hpp"
 
 #include <openssl/sha.h>
@@ -29,18 +30,7 @@ std::string uri_segment_of(std::string_view name) {
 }
 
 std::optional<std::string> name_in_uri_segment(std::string_view segment) {
-  std::string out;
-  for (std::size_t at = 0; at < segment.size(); ++at) {
-    auto byte = static_cast<unsigned char>(segment[at]);
-    if (byte == '%') {
-      const auto* digits = segment.data() + at + 1;
-      if (segment.size() - at < 3 || std::from_chars(digits, digits + 2, byte, 16).ptr != digits + 2)
-        return std::nullopt;
-      at += 2;
-    }
-    out += static_cast<char>(byte);
-  }
-  return out;
+  return percent_decoded(segment, false);
 }
 
 std::string file_stem_of(std::string_view name) {

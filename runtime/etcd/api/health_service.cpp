@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // grpc.health.v1 and the HTTP endpoints for probes and monitoring.
+#include "runtime/base/sockets/url.hpp"
 #include "runtime/etcd/api/etcd.pb.h"
 #include "runtime/etcd/api/services.hpp"
 #include "runtime/messages/error_detail.hpp"

@@ -2,6 +2,7 @@
 #include "runtime/ports/http/http_query.hpp"
 
 #include "actors/spelling.hpp"
+#include "runtime/base/sockets/url.hpp"
 #include "runtime/encoding/number.hpp"
 #include "runtime/ports/http/http_target.hpp"
 #include "runtime/ports/http/json_text.hpp"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/ports/http/http_target.hpp"
 
-#include "runtime/encoding/hex.hpp"
+#include "runtime/base/sockets/url.hpp"
 #include "runtime/encoding/number.hpp"
 
 #include <algorithm>
@@ -49,25 +49,6 @@ std::size_t scheme_of(std::string_view target) {
 bool equals_ignoring_case(std::string_view text, std::string_view lower) {
   return std::ranges::equal(text, lower,
                             [](char a, char b) { return (a >= 'A' && a <= 'Z' ? a - 'A' + 'a' : a) == b; });
-}
-
-std::optional<std::string> percent_decoded(std::string_view text, bool form) {
-  std::string out;
-  out.reserve(text.size());
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    if (form && text[i] == '+') {
-      out += ' ';
-    } else if (text[i] != '%') {
-      out += text[i];
-    } else {
-      const auto byte = i + 2 < text.size() ? encoding::from_hex(text.substr(i + 1, 2)) : std::nullopt;
-      if (!byte)
-        return std::nullopt;
-      out += byte->front();
-      i += 2;
-    }
-  }
-  return out;
 }
 
 bool is_host_and_port(std::string_view text) {

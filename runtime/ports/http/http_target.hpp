@@ -35,9 +35,6 @@ enum class target_fault : std::uint8_t {
 /// Source: RFC 9110 section 7.2, RFC 3986 section 3.2.2.
 [[nodiscard]] bool is_host_and_port(std::string_view text);
 
-/// Nothing where a percent sign is not followed by two hexadecimal digits. `form`: "+" is a space.
-[[nodiscard]] std::optional<std::string> percent_decoded(std::string_view text, bool form);
-
 /// "HTTP", "Http" and "http" are equal to `lower`.
 [[nodiscard]] bool equals_ignoring_case(std::string_view text, std::string_view lower);
 
