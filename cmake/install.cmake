@@ -19,7 +19,7 @@ install(DIRECTORY "${PROJECT_BINARY_DIR}/installed_links/" DESTINATION bin)
 install(EXPORT quorate NAMESPACE quorate:: DESTINATION lib/cmake/quorate FILE quorate-targets.cmake)
 configure_package_config_file("${PROJECT_SOURCE_DIR}/cmake/quorate-config.cmake.in"
   "${PROJECT_BINARY_DIR}/quorate-config.cmake" INSTALL_DESTINATION lib/cmake/quorate)
-# A program works with every later release (docs/operations/upgrading.md).
+# A project that asks for an earlier version gets this one; CHANGELOG.md lists what it may have to change.
 write_basic_package_version_file("${PROJECT_BINARY_DIR}/quorate-config-version.cmake"
   COMPATIBILITY AnyNewerVersion)
 install(FILES "${PROJECT_BINARY_DIR}/quorate-config.cmake" "${PROJECT_BINARY_DIR}/quorate-config-version.cmake"

@@ -166,6 +166,8 @@ else()
   message(STATUS "Quorate: building without wslay; the etcd port will refuse WebSockets")
 endif()
 
+quorate_optimize(-O2 quorate_core quorate_runtime_transport)
+quorate_optimize(-O1 quorate_runtime_embed quorate_quorate_node)
 quorate_compile_quickly(quorate_runtime_cli quorate_runtime_base_http_client quorate_runtime_etcd_mode)
 # These run once per process, and CLI11 and the JSON parser are slow to optimize.
 set_source_files_properties(runtime/command_line.cpp runtime/client/client_options.cpp PROPERTIES

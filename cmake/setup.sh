@@ -317,7 +317,7 @@ build_caf() {
       -DCMAKE_CXX_FLAGS="-ffile-prefix-map=$source=caf -ffile-prefix-map=$build=caf $caf_flags" \
       -DCMAKE_CXX_FLAGS_RELEASE="$caf_optimization -DNDEBUG" -DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=48 \
       -DCMAKE_INSTALL_PREFIX="$prefix" -DCMAKE_INSTALL_LIBDIR=lib -DCAF_ENABLE_EXAMPLES=OFF -DCAF_ENABLE_TESTING=OFF \
-      -DCAF_ENABLE_TOOLS=OFF -DBUILD_SHARED_LIBS=OFF &&
+      -DCAF_ENABLE_TOOLS=OFF -DCAF_ENABLE_OPENSSL_MODULE=OFF -DBUILD_SHARED_LIBS=OFF &&
       NINJA_STATUS='[%f/%t] ' cmake --build "$build" &&
       cmake --install "$build"
   } </dev/null 2>&1 9>&- | condense >"$log" || {

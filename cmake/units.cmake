@@ -9,7 +9,7 @@ if(QUORATE_UNITY AND NOT QUORATE_FUZZ)
     string(REGEX REPLACE ":? +" ";" folders "${line}")
     list(POP_FRONT folders name optimization)
     quorate_library(unit_${name} STATIC)
-    target_compile_options(quorate_unit_${name} PRIVATE $<$<CONFIG:Release>:${optimization}>)
+    quorate_optimize(${optimization} quorate_unit_${name})
     # GCC limits inlining per unit. Units of this size reach the default before even string moves are inlined.
     if(optimization STREQUAL "-O2")
       target_compile_options(quorate_unit_${name} PRIVATE -fno-plt $<$<CXX_COMPILER_ID:GNU>:--param=inline-unit-growth=150>)

@@ -278,18 +278,15 @@ caf::expected<subscription> cluster_access::follow_entity(const std::string& key
     return detail::to_error({errc::invalid_command, "the actor's name is empty or contains a slash"});
   const auto entity = actor + '/' + key;
   shard_selector own;
-  const auto last_event = [&](const std::string& of) {
-    return with_current_shards([&]() -> caf::expected<std::string> {
-      const auto shards = count_shards(keyspace);
-      if (!shards)
-        return shards.error();
-      own = actor_shard(keyspace, shard_of(entity, *shards), *shards);
-      return exchange(to_service(actor_service, std::string{last_event_query} + of), true, keyspace,
-                      own.shard, *shards);
-    });
-  };
   // With the key, the query checks the permission; the stream would only be silent.
-  const auto end = last_event(entity);
+  const auto end = with_current_shards([&]() -> caf::expected<std::string> {
+    const auto shards = count_shards(keyspace);
+    if (!shards)
+      return shards.error();
+    own = actor_shard(keyspace, shard_of(entity, *shards), *shards);
+    return exchange(to_service(actor_service, std::string{last_event_query} + entity), true, keyspace,
+                    own.shard, *shards);
+  });
   if (!end)
     return end.error();
   effect_wire::Head head;

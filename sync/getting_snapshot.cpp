@@ -169,7 +169,7 @@ void exchange::poll_spool(out& o) {
     return;
   o.set_timer(spool_due, setup_.again / 4);
   const auto& t = *getting_;
-  // While the transfer looks for another peer, a request could cost an older one its new view.
+  // While the transfer looks for another peer, the spool's source is in doubt.
   if ((t.replaying || t.view > 0) && spool_may_grow())
     spool_.poll(t.chunk_bytes, patience(t.peers[t.peer]), o);
 }

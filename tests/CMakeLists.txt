@@ -35,8 +35,7 @@ endforeach()
 target_compile_definitions(cost_test PRIVATE
   QUORATE_TOOLCHAIN="${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}, ${CMAKE_SYSTEM_PROCESSOR}, $<CONFIG>")
 # The linker prefers a test's copy of a template to the library's, which would slow the simulator.
-target_compile_options(simulation_test PRIVATE $<$<CONFIG:Release>:-O1>)
-target_compile_options(shards_test PRIVATE $<$<CONFIG:Release>:-O1>)
+quorate_optimize(-O1 simulation_test shards_test)
 # Reads source text only, so that it still builds when nothing else does.
 quorate_test(tidy)
 add_test(NAME tidy_format COMMAND ${quorate_yielding} "${CMAKE_CURRENT_SOURCE_DIR}/tidy/format.sh")

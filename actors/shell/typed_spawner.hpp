@@ -18,9 +18,10 @@ namespace quorate {
 template <role_class R>
 class typed_spawner final : public role_spawner {
 public:
-  [[nodiscard]] caf::strong_actor_ptr spawn(std::unique_ptr<any_role> role, caf::actor_system& system,
-                                            std::shared_ptr<shell_environment> environment,
-                                            const role_identity& identity) const override {
+  [[nodiscard, gnu::cold]] caf::strong_actor_ptr spawn(std::unique_ptr<any_role> role,
+                                                       caf::actor_system& system,
+                                                       std::shared_ptr<shell_environment> environment,
+                                                       const role_identity& identity) const override {
     using actor = typename actor_of<R>::template stateful_impl<shell<R, role_host<R>>>;
     ensure_registered(static_cast<typename R::handles*>(nullptr));
     QUORATE_ENSURE(sizes_registered, "a role is spawned before main");

@@ -21,14 +21,9 @@ namespace etcd_mode {
 struct settings;
 }
 
-struct booted_node;
 struct node_modules;
 struct pool_definition;
-class http_gateway;
-class links;
-class node_host;
 class node_monitor;
-class transport;
 
 struct running_node_setup {
   cluster_spec spec;  ///< validated; the settings fixed at bootstrap override it

@@ -6,6 +6,7 @@ set(process_sources ${sources})
 list(FILTER process_sources INCLUDE REGEX "/harness/process/[^/]*$")
 list(REMOVE_ITEM sources ${process_sources})
 quorate_library(testing_core SOURCES ${sources} LINK quorate::core)
+quorate_optimize(-O2 quorate_testing_core)
 quorate_library(testing LINK quorate::testing_core quorate::quorate quorate::runtime)
 
 if(QUORATE_TESTS)

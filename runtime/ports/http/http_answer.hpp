@@ -28,16 +28,17 @@ struct http_answer {
 
 /// {"status":"error","error":code,"message":message} with the error's status; 429 and 503 come with
 /// Retry-After.
-[[nodiscard]] http_answer error_answer(http_error error, std::string_view message);
+[[nodiscard, gnu::cold]] http_answer error_answer(http_error error, std::string_view message);
 
 /// The same with further `fields`, which are JSON text such as `"loading":true`, or empty.
-[[nodiscard]] http_answer error_answer(http_error error, std::string_view message, std::string_view fields);
+[[nodiscard, gnu::cold]] http_answer error_answer(http_error error, std::string_view message,
+                                                  std::string_view fields);
 
 /// The same for a failure of the cluster; where `message` is empty, with a sentence of ours.
-[[nodiscard]] http_answer error_answer(errc code, std::string_view message);
+[[nodiscard, gnu::cold]] http_answer error_answer(errc code, std::string_view message);
 
 /// The same with the fields of the message's error_detail.
-[[nodiscard]] http_answer detailed_error_answer(errc code, const payload& message);
+[[nodiscard, gnu::cold]] http_answer detailed_error_answer(errc code, const payload& message);
 
 /// The code in an answer that `error_answer` has made; "ok" for any other.
 [[nodiscard]] std::string error_code_of(const http_answer& answer);
@@ -46,6 +47,7 @@ struct http_answer {
 [[nodiscard]] std::string_view sentence_of(errc code);
 
 /// "The key is larger than key_bytes_max (4096 bytes)."
-[[nodiscard]] http_answer too_large_answer(std::string_view what, std::string_view limit, std::size_t bytes);
+[[nodiscard, gnu::cold]] http_answer too_large_answer(std::string_view what, std::string_view limit,
+                                                      std::size_t bytes);
 
 }  // namespace quorate
