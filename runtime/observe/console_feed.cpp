@@ -95,7 +95,7 @@ nlohmann::ordered_json transfers_json(const wire::Figures& figures, const node_l
 }
 
 void add_node_details(nlohmann::ordered_json& entry, const wire::Figures& figures) {
-  // An older node reports none of these, which is not the same as zero.
+  // A node without a report has none of these, which is not the same as zero.
   if (figures.version().empty())
     return;
   entry["version"] = figures.version();

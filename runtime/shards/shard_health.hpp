@@ -50,7 +50,7 @@ struct shard_health {
 };
 
 /// Judges shards by a node's view. The result is a belief, which `apply` must not depend on. A reachable node that sends
-/// no reports, as before version 0.3.0, is taken to serve.
+/// no reports is taken to serve.
 class shard_judge {
 public:
   /// `view` must outlive the object.

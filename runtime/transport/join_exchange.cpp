@@ -121,7 +121,7 @@ std::variant<join_response, failure> ask_peer_port(const std::string& address, c
     return join_response{static_cast<unsigned>(head.data), std::move(body)};
   return failure{errc::io_failed, connection.is_overdue()
                                       ? "the request timed out"
-                                      : "it gave no response, as with release 0.5.0 or other TLS settings"};
+                                      : "it gave no response, as with other TLS settings"};
 }
 
 }  // namespace quorate

@@ -72,7 +72,7 @@ inline constexpr std::uint64_t kept_responses_max = 1'000;  ///< of `run_bytes_m
 [[nodiscard]] actor_request heartbeat_request(std::string_view workflow, std::string_view key,
                                               const effect_wire::Ticket& task,
                                               std::optional<std::string_view> progress);
-/// Reads the response to either. Nothing if the run has abandoned the attempt, which a node of an earlier release never says.
+/// Reads the response to either. Nothing if the run has abandoned the attempt.
 [[nodiscard]] std::optional<workflow_wire::TaskState> task_state_in(std::string_view response);
 
 /// Returns the text by which a worker names this task. It is no credential: the worker's rights are checked.

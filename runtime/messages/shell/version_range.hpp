@@ -18,7 +18,7 @@ struct version_range {
   std::uint32_t oldest = 0;
   std::uint32_t newest = 0;
 
-  /// The range in a hello. Release 4716c50 sends only `version`.
+  /// The range in a hello.
   template <class Hello>
   [[nodiscard]] static version_range of(const Hello& hello) {
     return {hello.version, std::max(hello.version, hello.version_max)};

@@ -13,13 +13,13 @@ const command_id some_id{session_id{UINT64_MAX}, sequence{300}};
 const principal alice{"user/alice", 3, 4, true};
 
 /// Returns the message as decoded. Every prefix of its bytes must be refused, and no damaged byte may do
-/// harm. Earlier releases omit the last `appended` bytes.
+/// harm.
 template <class M>
-M round_trip(const M& message, std::size_t appended = 0) {
+M round_trip(const M& message) {
   const auto bytes = encode_routing(message);
   for (std::size_t i = 0; i < bytes.size(); ++i) {
     M broken;
-    CHECK(decode_routing(payload{bytes.substr(0, i)}, broken) == (i + appended >= bytes.size()));
+    CHECK(!decode_routing(payload{bytes.substr(0, i)}, broken));
     auto damaged = bytes;
     damaged[i] = '\xff';
     static_cast<void>(decode_routing(payload{damaged}, broken));
@@ -62,8 +62,7 @@ TEST_CASE("replies and routes survive the wire") {
                            {{some_id, errc::moved, {}}},
                            {{token{1}, errc::compacted, payload{"why"}}},
                            {{3, 4, part}}};
-  // Three bytes of lag, and two for the detail of each error.
-  const auto got = round_trip(shard_replies{9, {sent}}, 7).list.at(0);
+  const auto got = round_trip(shard_replies{9, {sent}}).list.at(0);
   CHECK(got.status.value_or(shard_status{}).may == admission{true, false, false});
   CHECK((got.outcomes.at(0).shown.view() == "shown" && got.outcomes.at(0).shown_before));
   const auto& rows = got.parts.at(0);
