@@ -41,4 +41,5 @@ require Protobuf 3.21 "$(version_in google/protobuf/stubs/common.h GOOGLE_PROTOB
 require RocksDB 7.8 "$(version_in rocksdb/version.h ROCKSDB_MAJOR ROCKSDB_MINOR)"
 require Boost 1.74 "$(version_in boost/version.hpp BOOST_VERSION/100000 BOOST_VERSION/100%1000)"
 require OpenSSL 3.0 "$(version_in openssl/opensslv.h OPENSSL_VERSION_MAJOR OPENSSL_VERSION_MINOR)"
+require uriparser 0.9 "$(version_in uriparser/UriBase.h URI_VER_MAJOR URI_VER_MINOR)"
 require spdlog 1.10 "$(version_in spdlog/version.h SPDLOG_VER_MAJOR SPDLOG_VER_MINOR)"

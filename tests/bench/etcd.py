@@ -216,7 +216,7 @@ def parse_options():
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--only", type=lambda text: text.split(","), default=USUAL_PARTS,
                         help="parts, with commas")
-    parser.add_argument("--against", default="154213a", help="the commit for the part release")
+    parser.add_argument("--against", default="41772bc6", help="the commit for the part release")
     parser.add_argument("--protocol", default="mencius")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--seconds", type=int, default=6, help="of a short run")

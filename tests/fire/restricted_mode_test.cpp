@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A node with a config file of release 22c6551, as clients on other hosts see it. Needs this suite's private network.
+// A node whose config file has neither tls nor insecure, as clients on other hosts see it. Needs this suite's private network.
 #include "runtime/client/kv.hpp"
 #include "runtime/ports/http/pages/pages.hpp"
 #include "tests/fire/world.hpp"

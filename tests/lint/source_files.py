@@ -9,7 +9,7 @@ from pathlib import Path
 
 CONFIG = Path(__file__).resolve().parent
 ROOT = CONFIG.parents[1]
-LAST_RELEASE = "0d2d66a"
+LAST_RELEASE = "41772bc6"
 
 HEADER_SUFFIXES = (".hpp", ".h")
 SUFFIXES = {

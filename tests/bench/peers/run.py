@@ -263,7 +263,7 @@ def parse_options() -> argparse.Namespace:
                         help="parts, with commas")
     parser.add_argument("--optimized", type=Path, metavar="DIR",
                         help="the optimized build (default: build/optimized, if it exists)")
-    parser.add_argument("--release", help="a commit or a build directory (default: 0d2d66a)")
+    parser.add_argument("--release", help="a commit or a build directory (default: 41772bc6)")
     parser.add_argument("--rounds", type=int, default=3, help="beside peers")
     parser.add_argument("--seconds", type=int, default=4, help="of such a round")
     parser.add_argument("--pairs", type=int, default=6, help="of rounds of two builds")
@@ -282,7 +282,7 @@ def parse_options() -> argparse.Namespace:
         parser.error("the figures of --smoke do not belong in the manual")
     if options.smoke:
         options.rounds = options.seconds = options.pairs = options.pair_seconds = 1
-    options.release = options.release or (str(BUILD) if options.smoke else "0d2d66a")
+    options.release = options.release or (str(BUILD) if options.smoke else "41772bc6")
     optimized = options.optimized or (BUILD if options.smoke else ROOT / "build/optimized")
     if (optimized / "runtime/node_runtime").exists():
         options.optimized = optimized

@@ -209,12 +209,8 @@ fs::path process_cluster::log_file(std::size_t n) const {
 }
 
 std::vector<std::string> process_cluster::command_line(std::size_t n) const {
-  const auto& own = nodes_[n - 1].program;
-  return {!own.empty()            ? own
-          : plan_.program.empty() ? node_runtime_path()
-                                  : plan_.program,
-          "--config-file=" + spec_of(n).string(), "--node=" + nodes_[n - 1].name,
-          "--data-dir=" + data(n).string(), "--log-level=" + plan_.log_level};
+  return {plan_.program.empty() ? node_runtime_path() : plan_.program, "--config-file=" + spec_of(n).string(),
+          "--node=" + nodes_[n - 1].name, "--data-dir=" + data(n).string(), "--log-level=" + plan_.log_level};
 }
 
 bool process_cluster::start(milliseconds within) {

@@ -76,8 +76,6 @@ public:
   [[nodiscard]] bool start(milliseconds within = milliseconds{30'000});
   /// Starts one node, and does not wait. Counts as trouble where it was running or cannot be started.
   void launch(std::size_t n, const std::vector<std::string>& more_options = {});
-  /// From its next start on the node is this program.
-  void set_program(std::size_t n, std::string path) { nodes_[n - 1].program = std::move(path); }
   /// The same, with --join to node `through`.
   void join(std::size_t n, std::size_t through) {
     launch(n, {"--join=" + at(through).host + ":" + std::to_string(http_port(through))});
@@ -127,7 +125,6 @@ private:
     std::uint16_t etcd = 0;
     node_place place;
     child_process process;
-    std::string program = {};  ///< empty: the plan's
     bool should_run = false;
   };
 
