@@ -92,9 +92,7 @@ public:
   [[nodiscard]] replay_result run() && {
     const terminate_scope noexcept_guard{[this] { leave_noexcept_function(); },
                                          level_ >= noexcept_steps_level};
-    // See `jump_out`.
-    if (setjmp(way_out_) == 0)
-      call_function();
+    call_with_way_out();
     if (lacks_memory_)
       throw std::bad_alloc{};
     if (next_ < run_.steps() && result_.how != ending::waits && result_.how != ending::stopped &&
@@ -192,7 +190,13 @@ public:
   }
 
 private:
-  void call_function() {
+  /// See `jump_out`. It has no variables, which a jump could leave undefined.
+  void call_with_way_out() {
+    if (setjmp(way_out_) == 0)
+      call_function();
+  }
+
+  [[gnu::noinline]] void call_function() {
     try {
       auto result = flow_.run(journal_.input(), *this);
       if (result.size() > limits::outcome_bytes_max)
