@@ -19,7 +19,7 @@ constexpr std::string_view man_introduction = R"man(.ds AD l
 quorate \- command-line client for a Quorate cluster
 .SH SYNOPSIS
 .B quorate
-.RI [ OPTION ...]
+.RI [ OPTION ...]\&
 .I SUBCOMMAND
 .RI [ ARGUMENT ...]
 .SH DESCRIPTION
@@ -187,7 +187,8 @@ std::string man_usage(const command& described, const std::string& path) {
 
 /// Appends the entries of `described` and of all commands below it. `path` is its full name.
 void append_man_entries(const command& described, const std::string& path, std::string& page) {
-  page += ".TP\n" + man_usage(described, path) + "\n" + roff_text(described.summary) + ".\n";
+  page += ".TP\n" + man_usage(described, path) + "\n" + roff_text(described.summary);
+  page += described.summary.ends_with('.') ? "\n" : ".\n";
   if (!described.details.empty())
     page += roff_text(described.details) + "\n";
   if (!described.alias.empty())
