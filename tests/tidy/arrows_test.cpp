@@ -101,7 +101,7 @@ TEST_CASE("an arrow that is not drawn is found between any two folders") {
 }
 
 TEST_CASE("an include of a test or a sample, and a folder without a line, are found") {
-  const auto table = table_of("actors:\nruntime: actors\nruntime/log: actors\n");
+  const auto table = table_of("actors:\nruntime: actors\nruntime/base/log: actors\n");
   CHECK(faults_of_arrows(table, {"runtime/x.cpp", "#include \"tests/harness/sim/simulator.hpp\"\n"}).size() ==
         1);
   CHECK(faults_of_arrows(table, {"runtime/x.cpp", "#include \"samples/x.hpp\"\n"}).size() == 1);
