@@ -244,7 +244,7 @@ class Directory(BackupCase):
         self.assertNotIn(b"warning\tbackup", self.cluster.cli(*doctor).stdout)
         self.assertIn(b"warning\tbackup", self.cluster.cli(*doctor, "--backup-age-max=0").stdout)
 
-    def test_keyspace_backup_uses_a_cut_unless_the_cluster_is_too_old(self) -> None:
+    def test_keyspace_backup_uses_a_cut_unless_the_feature_level_is_too_low(self) -> None:
         def cuts(**environment: str) -> set[int]:
             result = self.run_cli("keyspace", "backup", "users", self.target, **environment)
             return {shard.get("cut", 0) for shard in json.loads(result.stdout)["shards"]}
@@ -253,8 +253,7 @@ class Directory(BackupCase):
         [cut] = cuts(QUORATE_ENDPOINTS=proxy.url)
         self.assertGreater(cut, 0)
         proxy = self.enterContext(load_balancer(self.cluster))
-        for status, code in (404, "not_found"), (400, "not_spoken"):
-            proxy.respond = lambda exchange: (reply(status, json.dumps({"error": code}))
-                                              if exchange.path.startswith("/cuts") else exchange.forward())
-            self.assertEqual(cuts(QUORATE_ENDPOINTS=proxy.url), {0})
-            self.fails("feature level 6", "create", self.path / "whole", QUORATE_ENDPOINTS=proxy.url)
+        proxy.respond = lambda exchange: (reply(400, json.dumps({"error": "not_spoken"}))
+                                          if exchange.path.startswith("/cuts") else exchange.forward())
+        self.assertEqual(cuts(QUORATE_ENDPOINTS=proxy.url), {0})
+        self.fails("feature level 6", "create", self.path / "whole", QUORATE_ENDPOINTS=proxy.url)
