@@ -124,14 +124,22 @@ class KubeletTest(unittest.TestCase):
             with release.under_load("forced recovery"):
                 wait_until("three voters", lambda: release.roles() == VOTERS)
 
-    def test_the_generated_manifest_and_its_handover_to_helm(self) -> None:
-        with namespace("manifest", policy="baseline") as release:
-            release.kubectl("apply", "--filename", CLOUD / "quorate.yaml")
+    def test_moving_on_from_the_earlier_manifest(self) -> None:
+        with namespace("earlier", policy="baseline") as release:
+            output(PROGRAMS / "quorate", "cert", f"--dir={release.files}", "init", "demo",
+                   *(f"quorate-{number}@quorate-clients,{release.host}" for number in range(3)))
+            release.kubectl("create", "secret", "generic", "quorate-certs", f"--from-file={release.files}")
+            manifest = output("git", "-c", "safe.directory=*", "-C", ROOT, "show",
+                              "9d0d5fa:samples/cloud/quorate.yaml")
+            release.kubectl("apply", "--filename=-",
+                            stdin=manifest.replace("image: quorate", f"image: localhost/quorate:{VERSION}"))
             release.kubectl("rollout", "status", "statefulset/quorate", TIMEOUT)
-            release.download("quorate-admin")
-            release.wait_until_ready()
+            release.cli("health", "--wait=10m")
             release.cli("keyspace", "create", "users", "--shards=4")
-            with release.under_load("run its backup"):
+            with release.under_load("apply the generated manifest"):
+                release.kubectl("create", "secret", "generic", "quorate-ca", f"--from-file={release.files}")
+                release.kubectl("apply", "--filename", CLOUD / "quorate.yaml")
+                release.wait_until_ready()
                 release.run_cron_job("quorate-backup")
                 self.follow_member_list(release)
             with release.under_load("hand it over to Helm"):
