@@ -121,7 +121,7 @@ TEST_CASE("a running node keeps its data across objects, and restores its own ba
 
   testing::http_client http{one.http_port()};
   // A node takes writes before it has passed the read barrier that readiness needs.
-  REQUIRE(testing::eventually([&] { return one.node->parts().monitor->has_been_ready(); }));
+  REQUIRE(testing::eventually([&] { return one.node->monitor().has_been_ready(); }));
   CHECK(http.get("/readyz").value_or(testing::http_reply{}).status == 200);
   one.node->announce_stop();
   CHECK(http.get("/readyz").value_or(testing::http_reply{}).status == 503);
@@ -201,7 +201,7 @@ TEST_CASE("a running node serves the ports of its modules, and no others") {
   };
   REQUIRE(!one.node.emplace(one.setup, one.hooks, own_port).start());
   CHECK(testing::eventually([] { return recording_port::was_answered.load(); }));
-  CHECK(one.node->parts().monitor->sampled_metrics().ends_with("own_series 1\n"));
+  CHECK(one.node->monitor().sampled_metrics().ends_with("own_series 1\n"));
   CHECK(!testing::http_client{etcd_port}.get("/version"));
   wire::SnapshotHead head;
   CHECK(!one.node->admin().etcd_backup(head));

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "actors/sanitized.hpp"
+#include "tests/runtime/edges/http/idle_backend.hpp"
 #include "tests/runtime/edges/http/served_gateway.hpp"
 #include "tests/tier.hpp"
 
@@ -255,18 +256,16 @@ TEST_CASE("many clients and many answering threads get each answer to its asker"
   std::vector<client_request> open;
   http_options options;
   options.pages = http_pages();
-  http_gateway gateway{"127.0.0.1:0",
-                       options,
-                       {[&](std::vector<client_request> list) {
-                          std::lock_guard lock{mutex};
-                          for (auto& request : list)
-                            open.push_back(std::move(request));
-                        },
-                        [] {
-                          return health_state{true, {}};
-                        },
-                        [] { return std::string{"{}"}; },
-                        {}}};
+  struct collecting_node : idle_backend {
+    void submit(std::vector<client_request> list) override { collect(std::move(list)); }
+    std::function<void(std::vector<client_request>)> collect;
+  } node;
+  node.collect = [&](std::vector<client_request> list) {
+    std::lock_guard lock{mutex};
+    for (auto& request : list)
+      open.push_back(std::move(request));
+  };
+  http_gateway gateway{"127.0.0.1:0", options, node.interfaces()};
   REQUIRE_FALSE(gateway.start());
   std::atomic<bool> done{false};
   std::vector<std::thread> answerers;
