@@ -1,18 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A project of its own that uses the installed package: a state machine and a protocol of its own, tested on CAF's
-// deterministic coordinator and in the simulator.
+// A project of its own that uses the installed package: a state machine and a protocol of its own, with only the supported headers.
 #define DOCTEST_CONFIG_IMPLEMENT_WITH_MAIN
-#include "actors/role_host.hpp"
-#include "protocols/paxos/acceptor.hpp"
-#include "protocols/paxos/learner.hpp"
-#include "protocols/paxos/proposer.hpp"
-#include "protocols/paxos/shell/type_ids.hpp"
-#include "protocols/registry.hpp"
-#include "runtime/embed/local_cluster.hpp"
-#include "tests/harness/caf/deterministic_system.hpp"
-#include "tests/harness/sim/explore.hpp"
-
+#include <caf/actor_system_config.hpp>
 #include <doctest/doctest.h>
+#include <quorate/conformance.hpp>
+
+#include <future>
 
 using namespace quorate;
 using namespace quorate::testing;
@@ -53,46 +46,41 @@ protocol own_protocol() {
 
 }  // namespace
 
-TEST_CASE("a state machine and a protocol of one's own run in a local cluster under a seed") {
-  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
-    deterministic_system det{seed};
-    const auto own = own_protocol();
-    cluster_spec spec;
-    spec.name = "outside";
-    spec.protocol = "own";
-    spec.machine = "greatest";
-    for (std::uint32_t n = 1; n <= 3; ++n)
-      spec.nodes.push_back({"n" + std::to_string(n), {}, 0, {}, 0, node_id{n}});
-    local_options options;
-    options.deterministic = true;
-    options.seed = seed;
-    options.ordering = &own;
-    options.make_machine = [] { return std::make_unique<greatest>(); };
-    auto cluster = std::make_unique<local_cluster>(det.system(), spec, options);
-    int answered = 0;
-    std::string last;
-    for (const auto* word : {"b", "c", "a"}) {
-      const node_id at{static_cast<std::uint32_t>(1 + answered)};
-      const auto before = answered;
-      cluster->submit(
-          at, {token{}, request_kind::write, "k", payload{std::string{word}}, std::chrono::seconds{5}},
-          [&](client_reply reply) {
-            CHECK(reply.code == errc::ok);
-            last = reply.body.view();
-            ++answered;
-          });
-      REQUIRE(det.run_until([&] { return answered > before; }, std::chrono::seconds{10}));
-    }
-    CHECK(last == "c");
-    cluster.reset();
-    det.drain();
+TEST_CASE("a state machine and a protocol of one's own run in a local cluster") {
+  quorate::initialize();
+  caf::actor_system_config config;
+  caf::actor_system system{config};
+  const auto own = own_protocol();
+  cluster_spec spec;
+  spec.name = "outside";
+  spec.protocol = "own";
+  spec.machine = "greatest";
+  for (std::uint32_t n = 1; n <= 3; ++n)
+    spec.nodes.push_back({"n" + std::to_string(n), {}, 0, {}, 0, node_id{n}});
+  local_options options;
+  options.ordering = &own;
+  options.make_machine = [] { return std::make_unique<greatest>(); };
+  local_cluster cluster{system, spec, options};
+  std::uint32_t node = 0;
+  std::string last;
+  for (const auto* word : {"b", "c", "a"}) {
+    client_request request{token{}, request_kind::write, "k", payload{std::string{word}},
+                           std::chrono::seconds{60}};
+    request.wait = true;
+    const auto answer = std::make_shared<std::promise<client_reply>>();
+    cluster.submit(node_id{++node}, request,
+                   [answer](client_reply reply) { answer->set_value(std::move(reply)); });
+    const auto reply = answer->get_future().get();
+    CHECK(reply.code == errc::ok);
+    last = reply.body.view();
   }
+  CHECK(last == "c");
 }
 
-TEST_CASE("a protocol of one's own runs in the simulator") {
+TEST_CASE("a protocol of one's own runs in the simulator and on the deterministic coordinator") {
   exploration what;
   what.seeds = 20;
   what.members = 3;
-  const auto found = explore(what, own_protocol());
-  CHECK(found.failures.empty());
+  CHECK(explore(what, own_protocol()).failures.empty());
+  CHECK(explore_local(what, own_protocol()).failures.empty());
 }

@@ -40,7 +40,7 @@ const Message* etcd_prototype(const std::string& name) {
 
 /// Reads the server's table, since etcd.proto declares no services. Throws if a request type has no method.
 std::vector<etcd_method> read_etcd_methods() {
-  std::ifstream file{source_dir() + "/etcd/api/methods.cpp"};
+  std::ifstream file{source_dir() + "/runtime/etcd/api/methods.cpp"};
   const std::string source{std::istreambuf_iterator<char>{file}, {}};
   const std::regex row{R"re(begin_service\("([\w.]+)"|(\w+)<(?:pb::)?(\w+), (?:pb::)?(\w+)>\(\s*"(\w+)")re"};
   std::vector<etcd_method> methods;
