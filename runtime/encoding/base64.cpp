@@ -3,6 +3,8 @@
 
 #include <sodium.h>
 
+#include <algorithm>
+
 namespace quorate::encoding {
 
 std::string to_base64(std::string_view bytes) {
@@ -14,6 +16,9 @@ std::string to_base64(std::string_view bytes) {
 }
 
 std::optional<std::string> from_base64(std::string_view text) {
+  // libsodium 1.0.18 reads every byte above 127 as a slash.
+  if (std::ranges::any_of(text, [](unsigned char byte) { return byte > 127; }))
+    return std::nullopt;
   std::string bytes(text.size() / 4 * 3, '\0');
   std::size_t size = 0;
   if (sodium_base642bin(reinterpret_cast<unsigned char*>(bytes.data()), bytes.size(), text.data(),

@@ -34,7 +34,7 @@ TEST_CASE("every byte survives base64 and hex") {
 }
 
 TEST_CASE("malformed base64 and hex are refused") {
-  for (const auto* text : {"Zg", "Zg=", "Z===", "====", "Zg==Zg==", "Zm9\n", "Zm-_", "Zm9\xff"})
+  for (const auto* text : {"Zg", "Zg=", "Z===", "====", "Zg==Zg==", "Zm9\n", "Zm-_", "Zm9\xff", "Zh=="})
     CHECK(!from_base64(text));
   for (const auto* text : {"a", "0g", "g0", "-1", "+1", " 1", "0x"})
     CHECK(!from_hex(text));
