@@ -11,9 +11,13 @@
 namespace quorate {
 
 std::optional<url_parts> split_url(std::string_view text) {
+  const auto slashes = text.find("//");
+  if (slashes == std::string_view::npos ||
+      !std::ranges::all_of(text, [](char c) { return c > ' ' && c <= '~'; }))
+    return std::nullopt;
+  const auto server = text.substr(0, text.find_first_of("/?#", slashes + 2));
   UriUriA url{};
-  if (text.empty() ||
-      uriParseSingleUriExA(&url, text.data(), text.data() + text.size(), nullptr) != URI_SUCCESS)
+  if (uriParseSingleUriExA(&url, server.data(), server.data() + server.size(), nullptr) != URI_SUCCESS)
     return std::nullopt;
   const std::unique_ptr<UriUriA, decltype(&uriFreeUriMembersA)> owner{&url, &uriFreeUriMembersA};
   if (url.hostText.first == nullptr)
@@ -27,7 +31,7 @@ std::optional<url_parts> split_url(std::string_view text) {
   parts.host = text_of(url.hostText);
   if (url.portText.first != nullptr)
     parts.port = text_of(url.portText);
-  parts.target = text.substr(std::min(text.find_first_of("/?#", text.find("//") + 2), text.size()));
+  parts.target = text.substr(server.size());
   return parts;
 }
 

@@ -20,7 +20,8 @@ struct url_parts {
   [[nodiscard]] bool is_root() const { return target.empty() || target == "/"; }
 };
 
-/// Returns nothing unless `text` is a valid URL with an authority.
+/// Returns nothing unless `text` is a URL with a valid authority. The target may have any visible ASCII character, since
+/// servers and file systems accept more than the RFC.
 [[nodiscard]] std::optional<url_parts> split_url(std::string_view text);
 
 /// Escapes all but the unreserved characters.

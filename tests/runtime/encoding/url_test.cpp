@@ -17,10 +17,11 @@ TEST_CASE("a URL is split into its parts") {
   const auto bare = split_url("//db_1/").value_or(url_parts{});
   CHECK(
       (bare.scheme.empty() && !bare.has_credentials && bare.host == "db_1" && !bare.port && bare.is_root()));
+  CHECK(split_url("unix:///run/${a}[%").value_or(url_parts{}).target == "/run/${a}[%");
   const auto any_host = split_url("http://:2379").value_or(url_parts{});
   CHECK((any_host.host.empty() && any_host.port == "2379"));
   for (const auto* text :
-       {"", "a:1", "/a", "http://a b", "http://a:x", "http://::1:80", "http://[a]", "http://a/%"})
+       {"", "a:1", "/a", "http://a b", "http://a:x", "http://::1:80", "http://[a]", "http://a/\r\n", "/a//b"})
     CHECK_MESSAGE(!split_url(text), text);
 }
 
