@@ -45,8 +45,7 @@ join_response join_response_of(http_answer answer) {
 }  // namespace
 
 join_service::join_service(edge_backend backend, settings given)
-    : backend_(std::move(backend)), settings_(std::move(given)), pages_(pages_for_joining()),
-      routes_(pages_) {}
+    : backend_(backend), settings_(std::move(given)), pages_(pages_for_joining()), routes_(pages_) {}
 
 void join_service::submit(join_request request, responder respond) {
   run_later([this, request = std::move(request), respond = std::move(respond)] { serve(request, respond); });

@@ -502,16 +502,16 @@ TEST_CASE("an embedded node applies store-memory and shutdown-delay") {
   CHECK((std::chrono::steady_clock::now() - began >= 3s));
 }
 
-TEST_CASE("an embedded node warns of an unencrypted port that node_runtime refuses") {
+TEST_CASE("an embedded node refuses an unencrypted port, as node_runtime does") {
   program p{1};
-  // The missing files end the start before it binds the port.
+  // Without the check, the missing files would end the start before it binds the port.
   p.spec.tls = {.ca = p.directory / "ca",
                 .certificate = p.directory / "pem",
                 .key = p.directory / "key",
                 .clients = false};
   p.spec.nodes[0].http_host = "0.0.0.0";
-  CHECK_THROWS(p.start(1));
-  CHECK(p.awaits("passwords would travel in the clear"));
+  CHECK_THROWS_WITH_AS(p.start(1), doctest::Contains("passwords would travel in the clear"),
+                       std::invalid_argument);
 }
 
 TEST_CASE("a node is not ready while a command does not return") {
@@ -547,11 +547,6 @@ TEST_CASE("an invalid spec or option is an exception that names it, and creates 
       {"cluster.timeouts.heartbeat", [](auto& s, auto&) { s.timeouts.heartbeat = 0s; }},
       {"cluster.limits.log-bytes", [](auto& s, auto&) { s.limits.log_bytes = UINT64_MAX; }},
       {"cluster.limits.store-memory", [](auto& s, auto&) { s.limits.store_memory = 1; }},
-      {"needs cluster.tls",
-       [](auto& s, auto&) {
-         s.users = true;
-         s.nodes[0].http_host = "0.0.0.0";
-       }},
       {"cluster.tls.certificate", [](auto& s, auto&) { s.tls.ca = "ca.pem"; }},
       {"missing.pem",
        [](auto& s, auto&) {

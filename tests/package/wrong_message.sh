@@ -24,6 +24,8 @@ fi
 
 # No macro or version turns this check on.
 output=$(LC_ALL=C "${CXX:-c++}" -std=c++23 -fsyntax-only "$@" -x c++ - 2>&1 <<'END'
+#include <quorate/codec.hpp>
+#include <quorate/messages.hpp>
 #include <quorate/replicate.hpp>
 struct Sell {
   std::string seat;

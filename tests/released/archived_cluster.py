@@ -54,7 +54,8 @@ class ArchivedCluster(Cluster):
         subprocess.run(["tar", "-xJf", HERE / f"{name}.tar.xz", "--no-same-owner", "--warning=no-timestamp"],
                        cwd=self.path, check=True)
         self.config = self.path / "cluster.conf"
-        text = self.config.read_text()
+        # An upgrade step of the changelog: 22c6551 had a lower minimum.
+        text = re.sub(r"log-bytes = 1048576\b", "log-bytes = 2097152", self.config.read_text())
         self.config.write_text(re.sub(r"\b22\d{3}\b", lambda old: str(self.port(int(old[0]))), text))
         self.in_etcd_mode = any(self.path.glob("*/member"))
         if "peer_urls" in self.expected:

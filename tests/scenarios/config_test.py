@@ -95,7 +95,7 @@ class ReadingTest(unittest.TestCase):
 
     def test_another_encoding_is_refused_with_its_line(self) -> None:
         self.assertIn("is not UTF-8 in line 1; save it as UTF-8", self.refusal(PATTERN.encode("utf-16")))
-        self.assertIn("is not UTF-8 in line 2", self.refusal(f"\n# Zürich\n{PATTERN}".encode("latin-1")))
+        self.assertIn("is not UTF-8 in line 2", self.refusal(b"\n# Z\xfcrich\n" + PATTERN.encode()))
 
     def test_etcd_mode_refuses_automatic_membership(self) -> None:
         for settings in ("replace_empty = true", 'nodes { name = "n{i}", count = 1 }'):

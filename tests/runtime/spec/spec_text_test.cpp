@@ -131,7 +131,7 @@ TEST_CASE("bytes that are no text are refused where they stand") {
   CHECK(told(with("\"demo\"", "\"de\x1bmo\"")) == "spec:2:13: byte 27 is not allowed in a config file");
   CHECK(told("\r\f") == "spec:2:1: byte 12 is not allowed in a config file");
   CHECK(told("\x7f") == "spec:1:1: byte 127 is not allowed in a config file");
-  CHECK(told("\xff") == "spec:1:1: stray \"\xff\": a key needs a value on the same line");
+  CHECK(told("\n\xff") == "spec: is not UTF-8 in line 2; save it as UTF-8");
 }
 
 TEST_CASE("line breaks of other systems, tabs and a byte order mark change nothing") {
