@@ -20,24 +20,23 @@ function(quorate_compile_quickly)
   endforeach()
 endfunction()
 
-# These passes take a third of the time of -O2 with GCC, and gain little in code that mostly moves messages and calls libraries.
-set(quorate_slow_passes -fno-code-hoisting -fno-crossjumping -fno-cse-follow-jumps -fno-dse -fno-expensive-optimizations
-  -fno-ext-dce -fno-gcse -fno-ipa-bit-cp -fno-ipa-cp -fno-ipa-icf -fno-ipa-modref -fno-ipa-vrp -fno-late-combine-instructions
-  -fno-partial-inlining -fno-peephole2 -fno-rerun-cse-after-loop -fno-schedule-insns2 -fno-thread-jumps -fno-tree-bit-ccp
-  -fno-tree-dominator-opts -fno-tree-pre -fno-tree-reassoc -fno-tree-sink -fno-tree-slsr -fno-tree-tail-merge -fno-tree-vectorize)
-# Without these as well, -O1 compiles as quickly as -Og, but still inlines small functions.
-set(quorate_slow_light_passes -fno-forward-propagate -fno-if-conversion -fno-if-conversion2 -fno-inline-functions-called-once
-  -fno-move-loop-invariants -fno-tree-loop-optimize -fno-tree-pta --param=inline-unit-growth=0)
+# The request path gains next to nothing from these passes of GCC. Skipping the others of -O2 would add a tenth to a put's instructions.
+set(quorate_needless_passes -fno-code-hoisting -fno-crossjumping -fno-cse-follow-jumps -fno-ext-dce -fno-gcse -fno-ipa-bit-cp
+  -fno-ipa-icf -fno-ipa-vrp -fno-rerun-cse-after-loop -fno-schedule-insns2 -fno-tree-slsr -fno-tree-tail-merge)
+# Without these, -O1 compiles as quickly as -Og, but still inlines small functions.
+set(quorate_slow_light_passes -fno-dse -fno-forward-propagate -fno-if-conversion -fno-if-conversion2
+  -fno-inline-functions-called-once -fno-ipa-modref -fno-move-loop-invariants -fno-thread-jumps -fno-tree-bit-ccp
+  -fno-tree-dominator-opts -fno-tree-loop-optimize -fno-tree-pta -fno-tree-reassoc -fno-tree-sink -fno-tree-slsr
+  --param=inline-unit-growth=0)
 
 # quorate_optimize(<level> <target>...): the optimization of a release build. -O2 is for the request path, and -O1 for other code
 # whose templates that path may share.
 function(quorate_optimize level)
-  set(gcc_options ${quorate_slow_passes})
+  set(gcc_options "")
   if(level STREQUAL "-O1")
-    list(APPEND gcc_options ${quorate_slow_light_passes} -Wno-maybe-uninitialized)
-  elseif(QUORATE_OPTIMIZE_STAGE)
-    # cmake/optimize.sh trades build time for speed.
-    set(gcc_options "")
+    set(gcc_options ${quorate_slow_light_passes} -Wno-maybe-uninitialized)
+  elseif(NOT QUORATE_OPTIMIZE_STAGE)
+    set(gcc_options ${quorate_needless_passes})
   endif()
   foreach(target IN LISTS ARGN)
     target_compile_options(${target} PRIVATE "$<$<CONFIG:Release>:${level};$<$<CXX_COMPILER_ID:GNU>:${gcc_options}>>")
