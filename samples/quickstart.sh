@@ -131,7 +131,7 @@ trap 'exit 129' HUP
 build() {
   step "Installing dependencies and building"
   say "Debian packages and CAF come first, then node_runtime and the checkout sample, in build/release."
-  say "The first run takes about $((2 + 34 / $(nproc))) minutes; the build prints a better estimate as it goes."
+  say "The first run takes about $((2 + 24 / $(nproc))) minutes; the build prints a better estimate as it goes."
   # It has said why in one sentence.
   . cmake/setup.sh || exit 1
   mkdir -p build/release
