@@ -92,7 +92,7 @@ void add_actor_commands(command& root) {
   auto& actor = root.add("actor", "List, call and inspect replicated actors", "quorate actor list");
   actor.add("list", "List the actors, one line per message type", "quorate actor list", {}, run_actor_list);
   actor.add_data("call", "Send a message to an actor and print the response as JSON",
-                 R"(quorate actor call visits Add '{"page":"home","count":1}')",
+                 R"(quorate actor call visits Add '{"page":"home","amount":1}')",
                  {text_value("actor", "Name of the actor").required(),
                   text_value("message", "Name of the message type, with or without its package").required(),
                   text_value("body", "The message as JSON, or - for standard input (default: {})"),

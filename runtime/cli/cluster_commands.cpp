@@ -348,7 +348,7 @@ void add_cluster_commands(command& root) {
             option, wait, expect, force},
            run_protocol);
   root.add("level", "Show the feature level, or raise it permanently once all nodes are upgraded",
-           "quorate level 5",
+           "quorate level 9",
            {number_value("level", "New feature level").between(1, UINT32_MAX), wait, expect}, run_level)
       .alias = "feature-level";
   root.add(

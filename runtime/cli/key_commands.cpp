@@ -151,7 +151,7 @@ void add_key_commands(command& root) {
                 {key, flag("--prefix", "Delete all keys with this prefix"), if_revision}, run_del);
   root.add_data("incr", "Add to an integer value and print the result", "quorate incr visits 5",
                 {key, parameter{"by", value_type::integer, "Amount to add"}.by_default("1")}, run_incr)
-      .with_details("The value is a 64-bit integer. A negative amount must follow --.");
+      .with_details("The value is a 64-bit integer.");
   root.add_data("scan", "List keys and values in key order", "quorate scan config/ --limit=10",
                 {text_value("prefix", "List only keys with this prefix"),
                  text_value("--from", "Start at this key (inclusive)"),
