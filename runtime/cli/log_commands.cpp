@@ -61,9 +61,9 @@ std::string log_value(std::string_view bytes) {
   if (!read)
     throw std::invalid_argument{"the value must be JSON or UTF-8 text; store other bytes with quorate put"};
   std::string text{*read};
-  std::string problem = "it contains a zero byte";
+  std::string problem;
   try {
-    if (!text.contains('\0') && !json::parse(text).is_discarded())
+    if (!json::parse(text).is_discarded())
       return text;
   } catch (const json::exception& e) {
     problem = e.what();

@@ -47,7 +47,7 @@ class WithNode(Case):
         for endpoints in (f"https://127.0.0.1:{port}/", f"HTTPS://LocalHost:{port}",
                           f" {dead}, localhost:{port},"):
             self.assert_ends(at(endpoints, self.config, "whoami"), 0)
-        for endpoints, cause in (("ftp://a:1", "https://"), ("a:99999", "port"),
+        for endpoints, cause in (("ftp://a:1", "https://"), ("a:99999", "port"), ("::1:8101", "[IPv6 address]:port"),
                                  ("https://a/kv", "remove /kv"),
                                  ("127.0.0.256:1", "neither"), ("https://ann:secret@a", "credentials")):
             result = at(endpoints, "whoami")
@@ -67,6 +67,7 @@ class WithNode(Case):
                             QUORATE_CURL_CONF="missing"), 0)
         for form, cause in ((b"cacert = moved.pem", "line 1: moved.pem"), (b'\ncacert = "ca.pem', "line 2"),
                             ("cacert = ca.pem".encode("utf-16"), "saved.conf is not UTF-8"),
+                            ("cacert = ca.pem".encode("utf-16-le"), "saved.conf is not UTF-8"),
                             (b"cacert = admin.key", "no CA certificate"),
                             (b"cert = admin.pem\nkey = n1.key", "does not belong")):
             (self.certs / "saved.conf").write_bytes(form)

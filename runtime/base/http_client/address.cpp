@@ -27,11 +27,9 @@ address parse_address(std::string_view text) {
   if (const auto at = text.rfind('@'); at != std::string_view::npos)
     throw std::invalid_argument{"the endpoint " + std::string{text.substr(at + 1)} +
                                 " must not contain credentials: put them into a curl config file"};
-  constexpr auto without_port = "it must be host:port";
-  constexpr auto with_wrong_port = "it must be host:port, with a port from 1 to 65535";
   const auto url = split_url((text.contains("://") ? "" : "//") + std::string{text});
   if (!url)
-    throw invalid(text.contains(':') ? with_wrong_port : without_port);
+    throw invalid("it must be host:port or [IPv6 address]:port, in ASCII and without spaces");
   address out;
   if (url->scheme == "https" || url->scheme == "http")
     out.scheme = url->scheme == "https" ? url_scheme::https : url_scheme::http;
@@ -40,10 +38,10 @@ address parse_address(std::string_view text) {
   if (!url->is_root())
     throw invalid("remove " + url->target);
   if (!url->port && url->scheme.empty())
-    throw invalid(without_port);
+    throw invalid("it must be host:port");
   const auto port = url->port.value_or(out.scheme == url_scheme::https ? "443" : "80");
   if (url->host.empty() || !encoding::parse_number(port, out.port) || out.port == 0)
-    throw invalid(with_wrong_port);
+    throw invalid("it must be host:port, with a port from 1 to 65535");
   // A name stays a name, even "localhost": certificates and proxies tell it from its address.
   auto host = host_name(url->host);
   if (!host)

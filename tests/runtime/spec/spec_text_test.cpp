@@ -127,7 +127,7 @@ TEST_CASE("each mistake of syntax has its one line with line and column") {
 
 TEST_CASE("bytes that are no text are refused where they stand") {
   CHECK(told(with("\"demo\"", std::string{"\"de\0mo\"", 7})) ==
-        "spec:2:13: byte 0 is not allowed in a config file");
+        "spec: is not UTF-8 in line 2; save it as UTF-8");
   CHECK(told(with("\"demo\"", "\"de\x1bmo\"")) == "spec:2:13: byte 27 is not allowed in a config file");
   CHECK(told("\r\f") == "spec:2:1: byte 12 is not allowed in a config file");
   CHECK(told("\x7f") == "spec:1:1: byte 127 is not allowed in a config file");
