@@ -47,7 +47,8 @@ class WithNode(Case):
         for endpoints in (f"https://127.0.0.1:{port}/", f"HTTPS://LocalHost:{port}",
                           f" {dead}, localhost:{port},"):
             self.assert_ends(at(endpoints, self.config, "whoami"), 0)
-        for endpoints, cause in (("ftp://a:1", "https://"), ("a:99999", "port"), ("::1:8101", "[IPv6 address]:port"),
+        for endpoints, cause in (("ftp://a:1", "https://"), ("a:99999", "port"),
+                                 ("::1:8101", "[IPv6 address]:port"),
                                  ("https://a/kv", "remove /kv"),
                                  ("127.0.0.256:1", "neither"), ("https://ann:secret@a", "credentials")):
             result = at(endpoints, "whoami")
