@@ -41,8 +41,9 @@ std::string listed_messages(const replicated_actor& actor) {
 
 std::variant<actor_request, http_answer>
 read_actor_request(const replicated_actor& actor, const message_handler& handler, std::string_view body) {
-  // The parser locates a byte that is not UTF-8.
-  body = encoding::user_text(body).value_or(body);
+  // The JSON parser checks the encoding.
+  if (body.starts_with(encoding::byte_order_mark))
+    body.remove_prefix(encoding::byte_order_mark.size());
   if (body.find_first_not_of(" \t\r\n") == std::string_view::npos)
     body = "{}";
   const auto document = parse_json_body(body);
