@@ -20,6 +20,11 @@ inline constexpr std::uint64_t unchecked_generation = UINT64_MAX;
 /// The `generation` in a shard's command whose sender was an administrator when it was admitted.
 inline constexpr std::uint64_t admin_generation = UINT64_MAX - 1;
 
+/// A user whose name an earlier, removed user has had gets generations with this bit. Below it are the number of that removal, and
+/// then `generation_counter_bits` bits that count the user's own changes.
+inline constexpr std::uint64_t reused_name_bit = std::uint64_t{1} << 63;
+inline constexpr unsigned generation_counter_bits = 24;
+
 /// Who has asked, as the node that took the request in knows it. It travels with a command into the log, where it is judged
 /// again when the command is executed (runtime/access/rules.hpp).
 struct principal {
@@ -44,6 +49,18 @@ struct principal_view {
       const principal& p)  // NOLINT(google-explicit-constructor): like std::string_view of a string
       : name(p.name), generation(p.generation), token(p.token), direct(p.direct) {}
 };
+
+/// Tells apart the users who have had one name. It is empty for the first, and otherwise begins with a tab, which no name has.
+[[nodiscard]] inline std::string incarnation_of(const principal_view& who) {
+  if (who.generation < reused_name_bit || who.generation >= admin_generation)
+    return {};
+  return '\t' + std::to_string((who.generation - reused_name_bit) >> generation_counter_bits);
+}
+
+/// The name under which leases, sessions and idempotency keys are stored, so that a later user of the same name inherits none.
+[[nodiscard]] inline std::string owner_name(const principal_view& who) {
+  return std::string{who.name} + incarnation_of(who);
+}
 
 template <class Inspector>
 bool inspect(Inspector& f, principal& x) {
@@ -76,6 +93,8 @@ struct access_need {
   std::string from = {};
   std::string to = {};
   std::string keyspace = {};  ///< set by the node, not by the machine; empty: group 0
+  bool wants_writable_ranges =
+      false;  ///< the shard checks further keys; see runtime/shards/writable_ranges.hpp
 
   /// This key alone.
   [[nodiscard]] static access_need key(access_verb what, std::string_view key) {

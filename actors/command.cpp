@@ -121,7 +121,7 @@ std::optional<std::vector<command_view>> decode_commands(std::string_view bytes)
     c.done_below = in.little<std::uint64_t>();
     const auto how = in.little<std::uint8_t>();
     const auto kind = how & ~(idempotent_flag | known_flag | timed_flag);
-    if (kind > static_cast<std::uint8_t>(command_kind::program))
+    if (kind > static_cast<std::uint8_t>(command_kind::key_expiry))
       return std::nullopt;
     c.kind = static_cast<command_kind>(kind);
     const auto key_size = in.little<std::uint32_t>();

@@ -19,14 +19,20 @@ enum class command_kind : std::uint8_t {
   change_cluster = 2,  ///< a wire::Change; id.number is a nonce, as above
   node =
       3,  ///< for the state machine, from a role of a node; of no session: it may be executed twice; from level 2 on
-  access = 4,     ///< an access::Change: users, roles and tokens; from level 2 on
-  shard_map = 5,  ///< a shards::Command, in group 0; from level 5 on
-  cut = 6,        ///< a cuts::Command, from a node; it may be executed twice; from level 6 on
-  program = 7,    ///< a wire::ProgramCommand, from a replica; it may be executed twice; from level 9 on
+  access = 4,      ///< an access::Change: users, roles and tokens; from level 2 on
+  shard_map = 5,   ///< a shards::Command, in group 0; from level 5 on
+  cut = 6,         ///< a cuts::Command, from a node; it may be executed twice; from level 6 on
+  program = 7,     ///< a wire::ProgramCommand, from a replica; it may be executed twice; from level 9 on
+  key_expiry = 8,  ///< an idempotency_table::step, from a replica; it may be executed twice; from level 10 on
 };
 
 /// The session in the ids of commands that belong to none: of nodes' own roles.
 inline constexpr session_id no_session{UINT64_MAX};
+
+/// From this feature level on, an edge may set `chained_bit` in a command's `done_below`. The command then fails with `out_of_order`
+/// unless the one before it in its session has been executed. So ordered writes can share a batch.
+inline constexpr std::uint32_t chained_writes_level = 10;
+inline constexpr std::uint64_t chained_bit = std::uint64_t{1} << 63;
 
 /// A client's operation on its way in.
 struct command {

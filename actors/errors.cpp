@@ -93,6 +93,10 @@ std::string_view to_string(errc code) {
     return "no_instance";
   case errc::cancelled:
     return "cancelled";
+  case errc::idempotency_expired:
+    return "idempotency_expired";
+  case errc::out_of_order:
+    return "out_of_order";
   }
   return "unknown";
 }

@@ -60,6 +60,9 @@ enum class errc : std::uint8_t {
   // Pools (docs/guides/pools.md):
   no_instance,  ///< none was reachable by the deadline: not executed
   cancelled,    ///< by its caller, before it had started: not executed
+  // From feature level 10 on:
+  idempotency_expired,  ///< a client's own key is older than the group's memory: this copy was not executed
+  out_of_order,         ///< the command before it has not been executed; the edge submits both again
 };
 
 [[nodiscard]] std::string_view to_string(errc code);

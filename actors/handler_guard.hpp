@@ -48,6 +48,7 @@ private:
 };
 
 /// Returns `the message "M" of the actor "A" with the key "K"`, or without an actor, a text for a state machine's own call.
+/// Observers see log lines, so those pass no key here; see `key_note`.
 [[nodiscard]] std::string describe_call(std::string_view actor, std::string_view message,
                                         std::string_view key);
 

@@ -18,12 +18,11 @@ inline constexpr std::size_t large_command_bytes_max = 11 * 1024 * 1024;
 inline constexpr std::size_t large_outcome_bytes_max = 2 * 1024 * 1024;
 inline constexpr std::size_t chunk_bytes_max = 1024 * 1024;      ///< one chunk of sync
 inline constexpr std::size_t state_part_bytes_max = 256 * 1024;  ///< one part of an answer about a state
-inline constexpr std::uint64_t session_window = 65'536;     ///< sequences of a session that are remembered
-inline constexpr std::size_t sessions_max = 4'096;          ///< open sessions; the longest unused goes first
-inline constexpr std::uint64_t idempotency_kept = 100'000;  ///< keys whose first outcomes are remembered
-inline constexpr std::size_t idempotency_bytes_max = 512;   ///< of such a key, with who has sent it
-inline constexpr std::size_t members_max = 9;               ///< members of one group
-inline constexpr std::size_t observers_max = 64;            ///< nodes that follow one group without a vote
+inline constexpr std::uint64_t session_window = 65'536;    ///< sequences of a session that are remembered
+inline constexpr std::size_t sessions_max = 4'096;         ///< open sessions; the longest unused goes first
+inline constexpr std::size_t idempotency_bytes_max = 512;  ///< of an idempotency key, with its owner
+inline constexpr std::size_t members_max = 9;              ///< members of one group
+inline constexpr std::size_t observers_max = 64;           ///< nodes that follow one group without a vote
 inline constexpr std::size_t observers_max_at_level_5 = 1'024;
 /// From level 5 on, a cluster with more observers is *large*: its nodes are no longer all connected.
 inline constexpr std::size_t small_cluster_observers_max = 16;

@@ -68,8 +68,9 @@ public:
   [[nodiscard]] bool needs_time(const command_view& command) const override {
     return extensions_.needs_time(command);
   }
-  [[nodiscard]] std::optional<std::string> without_trace(const command_view& command) const override {
-    return extensions_.without_trace(command);
+  [[nodiscard]] std::optional<std::string> without_trace(const command_view& command,
+                                                         std::uint32_t level) const override {
+    return extensions_.without_trace(command, level);
   }
   [[nodiscard]] bool is_built_in() const override { return extensions_.is_built_in(); }
   [[nodiscard]] bool is_quick(const command_view& command) const override {

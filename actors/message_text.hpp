@@ -31,6 +31,8 @@ constexpr std::string_view word_of(command_kind kind) {
     return "cut ";
   case command_kind::program:
     return "program ";
+  case command_kind::key_expiry:
+    return "expiry ";
   }
   return "unknown ";
 }

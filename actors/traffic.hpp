@@ -60,8 +60,7 @@ struct client_request {
   bool wait = false;             ///< up to the deadline, even where no majority is in sight
   quorate::principal who = {};   ///< as the edge has authenticated him
   std::string idempotency = {};  ///< of a write: see command
-  /// Writes of one line, which is not 0, are executed in the order in which they come: each is handed on when the one before it has
-  /// its answer.
+  /// Writes of one line, which is not 0, are executed in the order in which they come. Only for group 0, from `chained_writes_level` on.
   std::uint64_t line = 0;
   bool about_users = false;  ///< not for the state machine: `body` is an access::Change or an access::Query
   bool frees_space = false;  ///< of a write: see state_machine::frees_space

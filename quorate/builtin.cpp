@@ -140,8 +140,10 @@ message_or_failure decode_list(const kv_list&, const RangeAnswer& result, const 
 }
 
 actor_request encode_erase(const kv_erase& request) {
+  if (request.all != request.key.empty())
+    throw std::invalid_argument{"kv_erase needs either a key or prefix that is not empty, or `all`"};
   kvs::msg::Command command;
-  select_keys(*command.mutable_delete_range(), request.key, request.prefix);
+  select_keys(*command.mutable_delete_range(), request.key, request.prefix || request.all);
   return command_for(request.key, command);
 }
 
@@ -259,9 +261,8 @@ struct entry_reader {
   message_or_failure operator()(caf::actor_id id, const std::vector<feed_row>& rows) {
     log_changes message{id};
     for (const auto& row : rows) {
-      if (row.position() > next)
-        return failure{errc::compacted, "the log was trimmed to entry " + std::to_string(row.position()) +
-                                            " before this subscription reached it"};
+      if (auto lost = check_log_position(row.position(), row.bytes.view(), next))
+        return std::move(*lost);
       for (const auto& entry : entries_in(row.position(), row.bytes.view())) {
         if (entry.index >= next && !entry.value.empty() && (!key || entry.key == *key))
           message.records.push_back(record_of(entry));

@@ -60,7 +60,7 @@ struct run_start {
 struct request_options {
   /// Of a command: another one with the same key, sent by the same user to the same shard, gets the first one's result
   /// and is not executed. This is the only safe way to retry after unknown_outcome. At most 255 bytes. A group remembers
-  /// its last 100,000 keys.
+  /// a key for 24 hours.
   std::string idempotency_key = {};
   /// Of a query: any one replica responds, also without a majority. Its state may be stale.
   bool local = false;
@@ -68,9 +68,9 @@ struct request_options {
   std::optional<run_start> start = {};
   /// Of an awaited_signal: how long to wait once the run has the signal. From 1 ms to 365 days.
   std::chrono::milliseconds response_timeout = std::chrono::seconds{30};
-  /// Of a command or a pool's call: a W3C header. If it is sampled, the handlers that follow get spans in that trace. All nodes
-  /// must support feature level 9.
+  /// Of a command or a pool's call: the W3C headers. The handlers that follow pass them on, and get spans if the trace is sampled.
   std::string traceparent = {};
+  std::string tracestate = {};
 };
 
 /// The second argument of a handler for the events of a replicated actor.
@@ -90,8 +90,9 @@ struct event_info {
   std::string token = {};
   std::string progress =
       {};  ///< of a task from `serve_tasks`: what the last heartbeat of an earlier attempt has reported
-  std::string traceparent =
-      {};  ///< the W3C header for the worker's own spans, if the publishing handler was traced
+  /// The W3C headers for the worker's own spans, if the publishing handler was traced.
+  std::string traceparent = {};
+  std::string tracestate = {};
 };
 
 /// Settings of `cluster_access::follow`.
@@ -185,7 +186,8 @@ struct kv_items {
 
 struct kv_erase {
   std::string key;
-  bool prefix = false;  ///< erases all keys that start with `key`
+  bool prefix = false;  ///< erases all keys that start with `key`, which must not be empty
+  bool all = false;     ///< erases all keys
 };
 struct kv_erased {
   std::int64_t count = 0;

@@ -35,7 +35,8 @@ request_options options_of_wait(const event_wait& wait, const actor_request& req
 actor_request detail::traced_as_in(actor_request request, const caf::message& message) {
   if (message.size() < 2 || !message.match_element<request_options>(1))
     return request;
-  if (const auto context = read_traceparent(message.get_as<request_options>(1).traceparent))
+  const auto& options = message.get_as<request_options>(1);
+  if (const auto context = read_trace_context(options.traceparent, options.tracestate))
     request.body = with_trace(request.body, trace_link::of(*context));
   return request;
 }

@@ -37,8 +37,8 @@ event_reader_setup reader_of(std::shared_ptr<backend> connection, const std::str
                     epoch};
     info.time += std::chrono::milliseconds{is_retry ? retried.time_ms() : event.time_ms()};
     info.position = event.position();
-    if (!event.trace().empty())
-      info.traceparent = trace_link::traceparent(event.trace());
+    info.traceparent = trace_link::traceparent(event.trace());
+    info.tracestate = trace_link::tracestate(event.trace());
     if (event.has_task()) {
       info.id = task_id(event.task().ticket());
       info.attempt = event.task().ticket().attempt() + 1;

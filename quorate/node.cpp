@@ -61,6 +61,10 @@ void check_node_options(const node_options& options, const cluster_spec& spec) {
 /// The node opens its files again and again, and the program may change its working directory meanwhile.
 void make_paths_absolute(running_node_setup& setup) {
   auto& tls = setup.spec.tls;
+  // Only an absolute path needs its parent; see check_volume.
+  if (std::error_code ignored; std::filesystem::path{setup.data_dir}.is_relative())
+    std::filesystem::create_directories((std::filesystem::path{setup.data_dir} / "..").lexically_normal(),
+                                        ignored);
   for (auto* path : {&setup.data_dir, &setup.backup_key_file, &setup.join_token_file, &tls.ca,
                      &tls.certificate, &tls.key, &tls.crl, &tls.users_ca})
     if (!path->empty())
@@ -78,6 +82,7 @@ running_node_setup setup_of(const cluster_spec& given, const node_options& optio
                            .restore = options.restore,
                            .backup_key_file = options.backup_key_file,
                            .restore_paused = options.restore_paused,
+                           .restore_without_keyspaces = options.restore_without_keyspaces,
                            .join_token_file = options.join_token_file};
   check_node_options(options, setup.spec);
   if (const auto exposed = check_encryption(setup.spec, *setup.spec.find(setup.node)))

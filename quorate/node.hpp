@@ -84,8 +84,9 @@ struct node_options {
   std::filesystem::path backup_key_file = {};
   /// After `restore`, the actors' timers and messages outside keyspaces wait for `quorate actor resume`.
   bool restore_paused = false;
-  /// A file with an administrator's token, for joining a cluster with users and plain HTTP. Without it, the node joins
-  /// through a member's peer port.
+  /// Restores a snapshot of `etcdctl snapshot save` although it lacks the data of the keyspaces.
+  bool restore_without_keyspaces = false;
+  /// A file with an administrator's token, for joining a cluster with users and no TLS.
   std::filesystem::path join_token_file = {};
 };
 

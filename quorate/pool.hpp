@@ -70,8 +70,9 @@ public:
   /// The call that is being handled. In handlers of other messages it never stops. Only the instance may call it.
   [[nodiscard]] pool_call_status call() const { return {state_, state_->current_call()}; }
 
-  /// The W3C header of that call's span, for the handler's own spans and requests. Empty unless the call is traced.
+  /// The W3C headers of that call's span, for the handler's own spans and requests. Empty unless the call is traced.
   [[nodiscard]] std::string traceparent() const { return state_->current_traceparent(); }
+  [[nodiscard]] std::string tracestate() const { return state_->current_tracestate(); }
 
   /// The key of a virtual actor's instance. Empty in a pool or singleton.
   [[nodiscard]] const std::string& key() const { return state_->key; }

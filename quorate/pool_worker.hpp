@@ -48,8 +48,9 @@ make_pool_worker(const std::string& name, const std::string& workflow, const std
         context.cluster().serve_tasks<Flow, Task, result>(workflow, name, dispatcher{self}, options);
         return {[](const std::string& text) { return text; },
                 [=](const Task& task, const event_info& info) -> caf::result<result> {
-                  return self->delegate(with_options(target), to_call(task, info),
-                                        request_options{.traceparent = info.traceparent});
+                  return self->delegate(
+                      with_options(target), to_call(task, info),
+                      request_options{.traceparent = info.traceparent, .tracestate = info.tracestate});
                 },
                 [self](const subscription_ended& ended) { self->quit(ended.reason); }};
       };

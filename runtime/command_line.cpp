@@ -43,7 +43,7 @@ constexpr const char* help_footer = R"(Config file keys (* required):
       listen  "host:port" to bind for peers; defaults to host and port
       votes   false: replicate the data without voting
       standby true: replicate without voting until promoted to replace an unreachable member
-      zone    failure domain; a shard's replicas are spread over zones; defaults to the name
+      zone    failure domain; a shard's replicas are spread over zones; defaults to the host
       shards  false: route keyspace requests, but hold no shard replicas
     or a pattern in braces, whose strings may contain {i} (the index, from 0) and {name}:
       name*, host*, port*, http*, etcd, listen, zone   as above
@@ -95,7 +95,8 @@ constexpr const char* help_footer = R"(Config file keys (* required):
   cluster.limits.disk-reserve         free disk space, in bytes, below which writes are rejected
   cluster.tls.ca, .certificate, .key  PEM files for TLS (mTLS between peers); see "quorate cert"
   cluster.tls.clients                 false: serve HTTP without TLS
-  cluster.tls.crl, .users-ca          certificate revocation list; a further CA, for users only
+  cluster.tls.crl                     certificate revocation list; default crl.pem beside the CA's file
+  cluster.tls.users-ca                a further CA, for users only
   cluster.tls.users-ca-admin          true: that CA may sign for the user admin
   cluster.tls.require-client-certificate
                                       true: refuse clients without a certificate
@@ -104,6 +105,9 @@ constexpr const char* help_footer = R"(Config file keys (* required):
   cluster.insecure                    true: allow listening beyond loopback without cluster.tls
   cluster.allowed-origins             web pages that may call the HTTP API with a bearer token, such as
                                       ["https://app.example.com"]; default none
+  cluster.security                    for one node, in place of tls, insecure and access: "auto" creates certificates
+                                      beside the data directory, "tls" also closes an open cluster, "none" is insecure
+  cluster.allowed-hosts               further names under which clients call a node without TLS and users
   cluster.observe.console             false: disable the web console at /console/
   cluster.observe.metrics-open        true: allow GET /metrics without authentication
   cluster.observe.slow-request        log requests that take at least this long; default 250ms
@@ -112,6 +116,9 @@ constexpr const char* help_footer = R"(Config file keys (* required):
   cluster.observe.shutdown-delay      how long /readyz reports the shutdown before the node stops
   cluster.audit.writes, .reads        true: also record these in audit.log in the data directory
 Values may contain ${VARIABLE} or ${VARIABLE:-default}, except file names and plug-in options.
+
+Environment:
+  QUORATE_LEVEL_DELAY  how long after the last node's upgrade the feature level rises, or "never"; default 24h
 
 Exit codes:
   0  clean shutdown
@@ -139,14 +146,12 @@ void declare_options(CLI::App& app) {
          "Read the cluster configuration from FILE, the same on every machine; required");
   option("--node", "NAME", "Run as the node with this name in the config file; required");
   option("--data-dir", "DIR",
-         "Store data in DIR, which is created if missing and permanently tied to\n"
-         "this node and cluster; required");
+         "Store data in DIR, which is permanently tied to this node and cluster; required;\n"
+         "of an absolute path, only the last part is created");
   option("--join", "HOST:PORT",
          "Join a cluster through a member's HTTP address or URL instead of bootstrapping\n"
          "one; takes effect if the data directory is new; separate several with commas");
-  option("--join-token-file", "FILE",
-         "With users and plain HTTP, join with the administrator's token in FILE;\n"
-         "without it, the node joins through a member's peer port");
+  option("--join-token-file", "FILE", "With users and no TLS, join with the administrator's token in FILE");
   option("--restore", "SOURCE",
          "Start a single-node cluster from a snapshot file, also of etcdctl, or from a\n"
          "target of quorate backup; the data directory must be new");
@@ -155,6 +160,7 @@ void declare_options(CLI::App& app) {
          "on every node's command line");
   flag("--restore-paused", "After a restore, hold the actors' timers and messages outside keyspaces\n"
                            "until quorate actor resume");
+  flag("--yes", "Restore a snapshot of etcdctl although it lacks the data of the keyspaces");
   option("--backup-key-file", "FILE", "Decrypt the backup with the key in FILE");
   option("--force-new-epoch-once", "NODE:EPOCH",
          "Like --force-new-epoch, without confirmation, if this node is NODE and its\n"
@@ -166,6 +172,8 @@ void declare_options(CLI::App& app) {
                             "member; asks for confirmation; use with --data-dir only");
   flag("--accept-replay", "Let the next start replay the log even if the results differ from the first\n"
                           "execution, which may undo acknowledged commands; use with --data-dir only");
+  flag("--recover-access", "Print an administrator's token for one hour, from the node that runs on this\n"
+                           "directory; it is recorded in the audit log; use with --data-dir only");
   option("--log-level", "LEVEL",
          "Set the log level: trace, debug, info, warn, error or off; default info;\n"
          "trace logs every message that a role receives and every action it takes");
@@ -262,6 +270,9 @@ status read_origin(std::map<std::string, std::string>& values, options& out) {
   out.restore_paused = values.contains("--restore-paused");
   if (out.restore_paused && out.restore.empty() && out.restore_if_empty.empty())
     return wrong("--restore-paused needs --restore or --restore-if-empty");
+  out.restore_without_keyspaces = values.contains("--yes");
+  if (out.restore_without_keyspaces && out.restore.empty() && out.restore_if_empty.empty())
+    return wrong("--yes needs --restore or --restore-if-empty");
   out.backup_key_file = values["--backup-key-file"];
   out.join_token_file = values["--join-token-file"];
   if (const auto& text = values["--force-new-epoch-once"]; !text.empty()) {
@@ -293,7 +304,8 @@ std::variant<options, help_text, failure> parse_command_line(std::span<const cha
   options out;
   for (const auto& [flag, task] :
        {std::pair{"--show", options::task::show}, std::pair{"--force-new-epoch", options::task::force},
-        std::pair{"--accept-replay", options::task::accept_replay}}) {
+        std::pair{"--accept-replay", options::task::accept_replay},
+        std::pair{"--recover-access", options::task::recover_access}}) {
     if (!values.contains(flag))
       continue;
     out.what = task;

@@ -26,10 +26,11 @@ struct options {
   std::string node;
   std::string data_dir;
   enum class task : std::uint8_t {
-    run,            ///< the node
-    show,           ///< say what the data directory holds, and end
-    force,          ///< have the cluster go on with this disk alone, and end
-    accept_replay,  ///< let the next start replay the log unchecked, and end
+    run,             ///< the node
+    show,            ///< say what the data directory holds, and end
+    force,           ///< have the cluster go on with this disk alone, and end
+    accept_replay,   ///< let the next start replay the log unchecked, and end
+    recover_access,  ///< get an administrator's token from the running node, and end
   };
   task what = task::run;
   std::string restore = {};  ///< a snapshot's file to begin with; empty: none
@@ -43,6 +44,7 @@ struct options {
   std::string forced_node = {};
   std::uint64_t forced_epoch = 0;
   bool restore_paused = false;
+  bool restore_without_keyspaces = false;
   bool only_checks = false;  ///< with `task::run`: --check-config; `node` and `data_dir` may then be empty
   std::string join_token_file = {};
 };

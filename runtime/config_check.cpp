@@ -6,6 +6,7 @@
 #include "actors/wording.hpp"
 #include "runtime/recovery/join_access.hpp"
 #include "runtime/server/address_checks.hpp"
+#include "runtime/server/level_upkeep.hpp"
 #include "runtime/server/node_boot.hpp"
 #include "runtime/server/node_restore.hpp"
 #include "runtime/server/node_tls.hpp"
@@ -76,6 +77,8 @@ status check_start_options(const options& opts, const cluster_spec& spec, bool i
                            node_logger& log) {
   if (auto failed = check_file_limit(spec, opts.node, is_etcd_mode))
     return failed;
+  if (const auto delay = read_level_delay(); !delay)
+    return delay.error();
   if (const auto token = read_join_token(opts.join_token_file); std::holds_alternative<failure>(token))
     log.write(severity::warning, "node", std::get<failure>(token).message);
   const auto& source = opts.restore.empty() ? opts.restore_if_empty : opts.restore;
@@ -94,6 +97,8 @@ std::variant<std::string, failure> check_config(const cluster_spec& spec, const 
                                                 const etcd_mode::settings* etcd, node_logger& log) {
   for (const auto& warning : spec.warnings)
     log.write(severity::warning, "node", warning);
+  if (spec.tls.is_generated)
+    return "the configuration is valid; the node creates its certificates";
   if (auto failed = node.empty() ? check_all_nodes(spec) : check_node(spec, node))
     return *failed;
   if (etcd != nullptr)

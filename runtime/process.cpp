@@ -16,9 +16,11 @@
 #include "runtime/machines/plain_map.hpp"
 #include "runtime/node/setup/pools_of_spec.hpp"
 #include "runtime/ports/http/pages/pages.hpp"
+#include "runtime/recovery/access_recovery.hpp"
 #include "runtime/recovery/offline.hpp"
 #include "runtime/server/actor_keyspaces.hpp"
 #include "runtime/server/file_budget.hpp"
+#include "runtime/server/generated_certificates.hpp"
 #include "runtime/server/node_monitor.hpp"
 #include "runtime/server/running_node.hpp"
 #include "runtime/storage/file_owner.hpp"
@@ -319,8 +321,8 @@ int run(const options& opts, const cluster_spec& spec,
                            .etcd = etcd,
                            .restore_if_all_empty = opts.restore_if_empty,
                            .backup_key_file = opts.backup_key_file,
-                           .has_restarted = restarted,
                            .restore_paused = opts.restore_paused,
+                           .restore_without_keyspaces = opts.restore_without_keyspaces,
                            .pools = process_pools(),
                            .join_token_file = opts.join_token_file};
   if (const auto failed = read_forced_epoch(opts, setup))
@@ -329,7 +331,6 @@ int run(const options& opts, const cluster_spec& spec,
     if (const auto code = run_once(setup))
       return *code;
     setup.restore.clear();
-    setup.has_restarted = true;
     setup.force_at_index.reset();
     setup.verify_state = false;
     has_ended_in_time();
@@ -341,6 +342,8 @@ status run_offline(const options& opts) {
     return show_data(opts.data_dir);
   if (opts.what == options::task::force)
     return force_new_epoch(opts.data_dir);
+  if (opts.what == options::task::recover_access)
+    return access_recovery::request_token(opts.data_dir);
   auto failed = create_files_as_owner_of(opts.data_dir);
   if (!failed)
     failed = accept_replay(opts.data_dir);
@@ -386,6 +389,8 @@ int only_check(const options& opts, cluster_spec& spec, const etcd_mode::setting
 /// `etcd` is null outside etcd mode.
 int check_and_run(const options& opts, cluster_spec& spec,
                   const std::shared_ptr<const etcd_mode::settings>& etcd) {
+  if (const auto failed = spec.tls.is_generated ? provide_certificates(spec, opts.data_dir) : status{})
+    return fail(*failed);
   if (const auto failed = check_node(spec, opts.node))
     return fail(*failed);
   if (const auto failed = settle_machine(spec))

@@ -38,16 +38,16 @@ int main(int argc, char** argv) try {
   quorate::client cluster{quorate::client_options::from(settings)};
   quorate::kv store{cluster};
   std::promise<std::string> end;
-  const auto watch = store.watch(prefix, [&](const quorate::kv_watch::events& now) {
+  const auto print = [](const quorate::kv_watch::events& now) {
     for (const auto& event : now.list)
       if (event.type() == quorate::kvs::msg::Event::PUT)
         std::cout << now.revision << " " << escaped(event.kv().key()) << " = " << escaped(event.kv().value())
                   << std::endl;
       else
         std::cout << now.revision << " " << escaped(event.kv().key()) << " is deleted" << std::endl;
-    if (now.code != quorate::errc::ok)
-      end.set_value(now.why);
-  });
+  };
+  const auto watch =
+      store.watch(prefix, print, [&](const quorate::failure& why) { end.set_value(why.message); });
   throw std::runtime_error{end.get_future().get()};
 } catch (const std::exception& e) {
   std::cerr << "tail: " << e.what() << "\n";

@@ -2,6 +2,7 @@
 // Recognizes a repeated access change under an idempotency key.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -18,6 +19,6 @@ struct change_identity {
 
 /// Returns the identity of a serialized access::Change. Returns nothing if it is malformed, or if it is a
 /// login: a login undoes nothing, and a client that retries one needs a token that works.
-[[nodiscard]] std::optional<change_identity> identity_of_change(std::string_view bytes);
+[[nodiscard]] std::optional<change_identity> identity_of_change(std::string_view bytes, std::uint32_t level);
 
 }  // namespace quorate

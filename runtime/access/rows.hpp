@@ -10,6 +10,7 @@
 namespace quorate::access_rows {
 
 inline constexpr std::string_view all = "u";          ///< store_keys::access
+inline constexpr std::string_view removal = "ud";     ///< + name; see access_rules::last_removal_of
 inline constexpr std::string_view etcd_users = "ue";  ///< see access_rules::adopt_etcd_users
 inline constexpr std::string_view judged = "uj";
 inline constexpr std::string_view role = "ur";   ///< + name

@@ -31,6 +31,10 @@ std::optional<std::string_view> user_behind(std::string_view identity) {
   return std::nullopt;
 }
 
+bool administers(const access::User& user) {
+  return !user.disabled() && std::ranges::contains(user.roles(), first_admin);
+}
+
 }  // namespace
 
 std::string end_of_prefix(std::string prefix) {
@@ -54,6 +58,28 @@ bool needs_free_names(const access::Change& change) {
   return needs(change.set_user().name()) || needs(change.set_role().name()) ||
          (edit.kind() == access::Edit::ADD_USER && needs(edit.user())) ||
          (edit.kind() == access::Edit::ADD_ROLE && needs(edit.role()));
+}
+
+bool may_restrict(const access::Change& change, const access_rules& rules) {
+  const auto& user = change.set_user();
+  switch (change.what_case()) {
+  case access::Change::kJudged:
+    return change.judged();
+  case access::Change::kSetUser:
+    return rules.find_user(user.name()) != nullptr &&
+           (user.has_password() || user.set_roles() || user.disabled() || !user.taken_roles().empty() ||
+            user.revoke_credentials());
+  case access::Change::kSetRole:
+    return rules.find_role(change.set_role().name()) != nullptr &&
+           (change.set_role().given_grants().empty() || !change.set_role().taken_grants().empty());
+  case access::Change::kAddToken:
+    return change.replaces() != 0;
+  case access::Change::kEdit:
+    return change.edit().kind() != access::Edit::ADD_USER && change.edit().kind() != access::Edit::ADD_ROLE &&
+           change.edit().kind() != access::Edit::GRANT_ROLE;
+  default:
+    return !change.has_renew_tokens();
+  }
 }
 
 access_rules::access_rules(bool judged) : judged_(judged) {
@@ -85,6 +111,8 @@ std::variant<access_rules, failure> access_rules::load(const store_view& view, b
       sound = parse(access::User{}, value, out.users_, std::string{name});
     else if (kind == access_rows::role)
       sound = parse(access::Role{}, value, out.roles_, std::string{name});
+    else if (kind == access_rows::removal)
+      sound = parse(access::Removal{}, value, out.removals_, std::string{name});
     else if (kind == access_rows::token)
       sound = parse(access::Token{}, value, out.tokens_, byte_reader{name}.big<std::uint64_t>());
     else
@@ -171,12 +199,15 @@ bool access_rules::still(const principal_view& who) const {
   return who.token == 0 || (token != nullptr && token->user() == who.name.substr(user_prefix.size()));
 }
 
-bool access_rules::renew(principal& who) const {
-  const auto current = recognize(who.name, who.token);
-  if (!current || !still(*current))
-    return false;
-  who.generation = current->generation;
-  return true;
+bool access_rules::accepts_certificate(std::string_view identity, std::uint64_t issued_ms) const {
+  const auto* user =
+      identity.starts_with(user_prefix) ? find_user(identity.substr(user_prefix.size())) : nullptr;
+  return user == nullptr || issued_ms >= user->certificates_from_ms();
+}
+
+const access::Removal* access_rules::last_removal_of(std::string_view name) const {
+  const auto* own = removals_.find(name);
+  return own != nullptr ? own : removals_.find(std::string_view{});
 }
 
 bool access_rules::is_admin(const principal_view& who) const {
@@ -271,9 +302,9 @@ std::optional<std::string> access_rules::refuse_in_state(const principal_view& w
          " lacks permission for data that this command affects, such as the keys attached to a lease.";
 }
 
-std::vector<access_need> access_rules::readable_ranges(const principal_view& who, service_id service,
-                                                       std::string_view keyspace) const {
-  std::vector<access_need> ranges{{access_verb::read, service, {}, {}, std::string{keyspace}}};
+std::vector<access_need> access_rules::granted_ranges(const principal_view& who, access_verb verb,
+                                                      service_id service, std::string_view keyspace) const {
+  std::vector<access_need> ranges{{verb, service, {}, {}, std::string{keyspace}}};
   if (!refuse(who, ranges))
     return ranges;
   const auto user_name = user_behind(who.name);
@@ -283,9 +314,9 @@ std::vector<access_need> access_rules::readable_ranges(const principal_view& who
   for (const auto& name : find_user(*user_name)->roles())
     if (const auto* role = roles_.find(name))
       for (const auto& grant : role->grants())
-        if (has_verb(grant, access_verb::read) && is_for_keyspace(grant, keyspace) &&
+        if (has_verb(grant, verb) && is_for_keyspace(grant, keyspace) &&
             (grant.service() == 0 || grant.service() == service + 1U))
-          ranges.push_back({access_verb::read, service, grant.from(), grant.to(), std::string{keyspace}});
+          ranges.push_back({verb, service, grant.from(), grant.to(), std::string{keyspace}});
   std::ranges::sort(ranges, {}, &access_need::from);
   std::vector<access_need> merged;
   for (auto& range : ranges)
@@ -297,9 +328,29 @@ std::vector<access_need> access_rules::readable_ranges(const principal_view& who
 }
 
 bool access_rules::has_admin() const {
-  return !users_.visit_from(0, [](const std::string&, const access::User& user) {
-    return user.disabled() || std::ranges::find(user.roles(), first_admin) == user.roles().end();
+  return !users_.visit_from(0,
+                            [](const std::string&, const access::User& user) { return !administers(user); });
+}
+
+bool access_rules::has_admin_without_certificate() const {
+  return !users_.visit_from(0, [this](const std::string& name, const access::User& user) {
+    return !administers(user) || (user.password().empty() && tokens_.count(name, token_kind::api) == 0);
   });
+}
+
+std::optional<principal> access_rules::some_admin() const {
+  std::string found;
+  users_.for_each([&](const std::string& name, const access::User& user) {
+    if (administers(user) && (found.empty() || name == first_admin))
+      found = name;
+  });
+  return recognize(std::string{user_prefix} + found);
+}
+
+access_rules access_rules::enforced() const {
+  auto copy = *this;
+  copy.judged_ = true;
+  return copy;
 }
 
 // --- queries -------------------------------------------------------------------------------------

@@ -23,6 +23,7 @@ namespace limits {
 
 inline constexpr std::size_t access_name_bytes_max = 32;
 inline constexpr std::size_t users_max = 10'000;
+inline constexpr std::size_t removed_names_max = 10'000;  ///< older removals then count for every new name
 inline constexpr std::size_t roles_max = 1'000;
 inline constexpr int grants_max = 256;        ///< of one role
 inline constexpr int roles_of_user_max = 64;  ///< of one user
@@ -50,6 +51,8 @@ inline constexpr std::uint32_t token_renewal_level = 6;
 inline constexpr std::uint32_t backup_right_level = 6;
 /// The feature level from which a new cluster in etcd mode has no built-in user.
 inline constexpr std::uint32_t etcd_users_level = 7;
+/// The feature level from which tokens have an origin, removed users leave a trace, and a change can be partial or conditional.
+inline constexpr std::uint32_t lasting_revocation_level = 10;
 
 /// A cluster's users, roles and tokens. They change by the log alone, so they are the same on every replica wherever the log is the
 /// same; each change also stands in the store, in rows behind store_keys::access.
@@ -71,6 +74,10 @@ public:
   [[nodiscard]] bool judged() const { return judged_; }
   [[nodiscard]] bool has_etcd_users() const { return has_etcd_users_; }
   [[nodiscard]] bool has_admin() const;
+  /// Returns these rules with access control on, for the ports of a node whose config file asks for that.
+  [[nodiscard]] access_rules enforced() const;
+  /// Returns an administrator who is not disabled, the built-in one if possible.
+  [[nodiscard]] std::optional<principal> some_admin() const;
   /// Grows with every change.
   [[nodiscard]] std::uint64_t version() const { return version_; }
   [[nodiscard]] const access::User* find_user(std::string_view name) const;
@@ -90,9 +97,9 @@ public:
   [[nodiscard]] bool is_crowded_out_soon(std::uint64_t number) const;
   /// Whether he still is who he was recognized as.
   [[nodiscard]] bool still(const principal_view& who) const;
-  /// Brings the principal of a certificate or token up to date after a change of its user, such as a new password.
-  /// Returns false if the user or the token is gone.
-  [[nodiscard]] bool renew(principal& who) const;
+  /// Whether a certificate of this identity that was issued at this time counts. It does not if an earlier user had the name then, or
+  /// if the user's credentials have been revoked since.
+  [[nodiscard]] bool accepts_certificate(std::string_view identity, std::uint64_t issued_ms) const;
   /// Whether he may do everything: then nobody needs to find out what it is.
   [[nodiscard]] bool is_admin(const principal_view& who) const;
   /// Why he may not do all of this, in one sentence; nothing: he may, or nobody is judged.
@@ -108,7 +115,12 @@ public:
   /// The key ranges of a service that `who` may read, sorted and free of overlaps. In a keyspace, `service` is the
   /// result of `granted_service`.
   [[nodiscard]] std::vector<access_need> readable_ranges(const principal_view& who, service_id service,
-                                                         std::string_view keyspace = {}) const;
+                                                         std::string_view keyspace = {}) const {
+    return granted_ranges(who, access_verb::read, service, keyspace);
+  }
+  /// The same for any verb.
+  [[nodiscard]] std::vector<access_need> granted_ranges(const principal_view& who, access_verb verb,
+                                                        service_id service, std::string_view keyspace) const;
   /// The latest expiry time, in milliseconds since 1970, of a token that `who` may create. There is a limit
   /// only if `who` authenticated with a token and is not an administrator.
   [[nodiscard]] std::optional<std::uint64_t> token_expiry_limit(const principal_view& who) const;
@@ -126,6 +138,8 @@ public:
   [[nodiscard]] result change(const principal_view& by, std::string_view change, log_index index,
                               std::uint64_t place, store_batch& writes,
                               std::uint32_t level = keyspace_grants_level);
+  /// Turns a partial or conditional change into one that sets the whole row. Fails if its condition does not hold.
+  [[nodiscard]] std::optional<result> expand_partial(access::Change& change) const;
   /// Turns judging on or off where a cluster begins, and writes it down.
   void begin(store_batch& writes) const;
   /// Removes the built-in user, unless the rules have ever been changed. As in etcd, an administrator is then needed only
@@ -141,6 +155,9 @@ private:
 
   [[nodiscard]] bool covers(const access::User& user, const access_need& need,
                             std::string_view message) const;
+  [[nodiscard]] bool has_admin_without_certificate() const;
+  /// Null if no user has had the name. The row with the empty name stands for all removals beyond `limits::removed_names_max`.
+  [[nodiscard]] const access::Removal* last_removal_of(std::string_view name) const;
   [[nodiscard]] bool holds_message_grant(const access::User& user) const;
   [[nodiscard]] bool needs_admin() const { return judged_ || !has_etcd_users_; }
   /// Rejects a change that would give more than it states, or more than the sender's token has.
@@ -155,6 +172,7 @@ private:
   std::uint64_t next_past_ = 0;
   persistent_map<std::string, access::User> users_;
   persistent_map<std::string, access::Role> roles_;
+  persistent_map<std::string, access::Removal> removals_;
   token_table tokens_;
 };
 
@@ -167,6 +185,9 @@ private:
 
 /// The end of all keys that begin so; empty where that is the end of all.
 [[nodiscard]] std::string end_of_prefix(std::string prefix);
+
+/// Whether the change can take a right from somebody.
+[[nodiscard]] bool may_restrict(const access::Change& change, const access_rules& rules);
 
 /// Whether the change creates a user or role whose name needs `free_names_level`.
 [[nodiscard]] bool needs_free_names(const access::Change& change);

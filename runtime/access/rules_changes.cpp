@@ -6,6 +6,7 @@
 #include "runtime/access/roles.hpp"
 #include "runtime/access/rows.hpp"
 #include "runtime/access/rules.hpp"
+#include "runtime/access/token_origin.hpp"
 
 #include <algorithm>
 #include <array>
@@ -77,11 +78,15 @@ bool has_backup_role(const access::User& user) {
 /// Of one command: what it makes of the rules, and of the store.
 struct access_rules::editor {
   access_rules& rules;
+  const principal_view& by;
   std::uint64_t place;
   store_batch& writes;
   std::uint32_t level;
   bool is_from_etcd;      ///< the change was an access::Edit
   std::string told = {};  ///< what has happened, in the past tense, for whoever reads it back
+  access::Revoked revoked = {};
+
+  [[nodiscard]] bool keeps_origins() const { return level >= lasting_revocation_level; }
 
   void save_user(const std::string& name, access::User user) const {
     writes.put(access_rows::named(access_rows::user, name), user.SerializeAsString());
@@ -103,6 +108,62 @@ struct access_rules::editor {
     std::ranges::sort(gone);
     for (const auto number : gone)
       drop_token(number);
+  }
+
+  /// Drops the tokens, and lists those beside `named` and logins in the result.
+  void revoke_tokens(const token_table::numbers& gone, std::uint64_t named = 0) {
+    constexpr int listed_max = 100;
+    for (const auto number : gone) {
+      const auto& token = *rules.tokens_.find(number);
+      if (number == named || token.login())
+        continue;
+      revoked.set_count(revoked.count() + 1);
+      if (revoked.tokens_size() == listed_max)
+        continue;
+      auto& listed = *revoked.add_tokens();
+      listed.set_number(number);
+      listed.set_user(token.user());
+      listed.set_label(token.label());
+    }
+    drop_tokens(gone);
+  }
+
+  void save_removal(const std::string& name, const access::Removal& removal) const {
+    writes.put(access_rows::named(access_rows::removal, name), removal.SerializeAsString());
+    rules.removals_.set(name, removal);
+  }
+
+  void note_removal(const std::string& name, std::uint64_t made_ms) const {
+    std::pair<std::string, access::Removal> oldest;
+    access::Removal removal;
+    removal.set_number(1);
+    removal.set_made_ms(made_ms);
+    rules.removals_.for_each([&](const std::string& other, const access::Removal& earlier) {
+      removal.set_number(std::max(removal.number(), earlier.number() + 1));
+      if (!other.empty() && (oldest.first.empty() || earlier.number() < oldest.second.number()))
+        oldest = {other, earlier};
+    });
+    if (rules.removals_.size() > limits::removed_names_max) {
+      rules.removals_.erase(oldest.first);
+      writes.erase(access_rows::named(access_rows::removal, oldest.first));
+      save_removal({}, oldest.second);
+    }
+    save_removal(name, removal);
+  }
+
+  /// A new user of a name that was used before is not its earlier user.
+  [[nodiscard]] access::User new_user(const std::string& name) const {
+    access::User user;
+    if (const auto* removal = rules.last_removal_of(name)) {
+      user.set_generation(reused_name_bit | removal->number() << generation_counter_bits);
+      user.set_certificates_from_ms(removal->made_ms());
+    }
+    return user;
+  }
+
+  [[nodiscard]] std::uint64_t generation_after(std::uint64_t before) const {
+    constexpr std::uint64_t counter = (std::uint64_t{1} << generation_counter_bits) - 1;
+    return before < reused_name_bit ? place : (before & ~counter) | ((before + 1) & counter);
   }
 
   /// The user's tokens of this kind that expire at `latest_ms` or before.
@@ -185,7 +246,7 @@ struct access_rules::editor {
     return refusal;
   }
 
-  result set_user(const access::Change::SetUser& asked) {
+  result set_user(const access::Change::SetUser& asked, std::uint64_t made_ms) {
     const auto* known = rules.users_.find(asked.name());
     const auto is_new = known == nullptr;
     if (auto refusal = refuse_name("user", asked.name()))
@@ -199,8 +260,13 @@ struct access_rules::editor {
     for (const auto& role : asked.roles())
       if (!can_assign(role, known))
         return {errc::no_such_role, "There is no role " + quoted(role) + "."};
-    const auto before = is_new ? access::User{} : *known;
+    const auto before = is_new ? new_user(asked.name()) : *known;
     auto next = before;
+    const auto revokes = keeps_origins() && asked.revoke_credentials();
+    if (revokes) {
+      next.clear_password();
+      next.set_certificates_from_ms(std::max(before.certificates_from_ms(), made_ms));
+    }
     if (asked.has_password())
       next.set_password(asked.password());
     if (asked.set_roles())
@@ -211,8 +277,8 @@ struct access_rules::editor {
       next.set_requests_per_second(asked.requests_per_second());
     if (asked.has_bytes_per_second())
       next.set_bytes_per_second(asked.bytes_per_second());
-    if (is_new || asked.has_password() || (next.disabled() && !before.disabled()))
-      next.set_generation(place);
+    if (is_new || revokes || asked.has_password() || (next.disabled() && !before.disabled()))
+      next.set_generation(generation_after(before.generation()));
     rules.users_.set(asked.name(), next);
     if (rules.needs_admin() && !rules.has_admin()) {
       rules.users_.set(asked.name(), before);
@@ -221,8 +287,13 @@ struct access_rules::editor {
     // Who has logged in with the old password has to do so again. What was made for programs stays.
     if (asked.has_password() || next.disabled())
       drop_tokens(tokens_of(asked.name(), token_kind::login));
+    if (revokes)
+      revoke_tokens(tokens_from(rules.tokens_, asked.name()));
     save_user(asked.name(), next);
-    told = (is_new ? "created the user " : "changed the user ") + asked.name();
+    told = (is_new    ? "created the user "
+            : revokes ? "revoked the credentials of the user "
+                      : "changed the user ") +
+           asked.name();
     told +=
         asked.has_password() ? asked.password().empty() ? ", without password" : ", with a new password" : "";
     if (asked.set_roles()) {
@@ -234,7 +305,7 @@ struct access_rules::editor {
     return {};
   }
 
-  result delete_user(const std::string& name) {
+  result delete_user(const std::string& name, std::uint64_t made_ms) {
     const auto* known = rules.users_.find(name);
     if (known == nullptr)
       return {errc::no_such_user, "There is no user " + quoted(name) + "."};
@@ -246,7 +317,13 @@ struct access_rules::editor {
       rules.users_.set(name, before);
       return last_admin();
     }
-    drop_tokens(all_tokens_of(name));
+    if (keeps_origins())
+      revoke_tokens(tokens_from(rules.tokens_, name));
+    else
+      drop_tokens(all_tokens_of(name));
+    // Etcd mode gives no time, because there a name that is used again is the same user.
+    if (keeps_origins() && made_ms != 0)
+      note_removal(name, made_ms);
     writes.erase(access_rows::named(access_rows::user, name));
     told = "deleted the user " + name;
     return {};
@@ -324,6 +401,31 @@ struct access_rules::editor {
     return {};
   }
 
+  /// The same with an origin. Revokes the token `replaced`, unless that is 0, but not what it has created.
+  result add_traced_token(access::Token made, std::uint64_t replaced, std::uint64_t now_ms) {
+    if (made.login())
+      return add_token(made, now_ms);
+    const auto* parent = rules.tokens_.find(by.token);
+    set_origin(made, by.name.starts_with(user_prefix) ? by.name.substr(user_prefix.size()) : "", parent);
+    if (replaced != 0) {
+      const auto* old = rules.tokens_.find(replaced);
+      if (old == nullptr || old->login() || old->user() != made.user())
+        return {errc::no_such_token, "There is no API token " + std::to_string(replaced) + "."};
+      made.set_first_number(first_number_of(*old));
+      if (old == parent)
+        *made.mutable_ancestors() = old->ancestors();
+      drop_token(replaced);
+    }
+    if (made.ancestors_size() > limits::token_ancestors_max)
+      return {errc::too_large, "A chain of tokens that create tokens may have " +
+                                   std::to_string(limits::token_ancestors_max) +
+                                   " links; rotate a token instead."};
+    auto added = add_token(made, now_ms);
+    if (replaced != 0)
+      told += ", in place of " + std::to_string(replaced);
+    return added;
+  }
+
   void renew_tokens(const access::Change::Renewal& asked) const {
     for (const auto number : asked.tokens()) {
       const auto* known = rules.tokens_.find(number);
@@ -337,10 +439,14 @@ struct access_rules::editor {
 
   result delete_token(std::uint64_t number) {
     const auto* known = rules.tokens_.find(number);
-    if (known == nullptr)
+    const auto is_logout = known != nullptr && known->login() && by.token == number;
+    const auto gone = keeps_origins() && !is_logout ? family_of(rules.tokens_, number)
+                      : known != nullptr            ? token_table::numbers{number}
+                                                    : token_table::numbers{};
+    if (gone.empty())
       return {errc::no_such_token, "There is no token " + std::to_string(number) + "."};
-    told = "revoked the token " + std::to_string(number) + " of " + known->user();
-    drop_token(number);
+    told = "revoked the token " + std::to_string(number) + (known != nullptr ? " of " + known->user() : "");
+    revoke_tokens(gone, number);
     return {};
   }
 
@@ -354,15 +460,16 @@ struct access_rules::editor {
       told = asked.judged() ? "turned access control on" : "turned access control off";
       return {};
     case access::Change::kSetUser:
-      return set_user(asked.set_user());
+      return set_user(asked.set_user(), asked.made_ms());
     case access::Change::kDeleteUser:
-      return delete_user(asked.delete_user());
+      return delete_user(asked.delete_user(), asked.made_ms());
     case access::Change::kSetRole:
       return set_role(asked.set_role());
     case access::Change::kDeleteRole:
       return delete_role(asked.delete_role());
     case access::Change::kAddToken:
-      return add_token(asked.add_token(), asked.made_ms());
+      return keeps_origins() ? add_traced_token(asked.add_token(), asked.replaces(), asked.made_ms())
+                             : add_token(asked.add_token(), asked.made_ms());
     case access::Change::kDeleteToken:
       return delete_token(asked.delete_token());
     case access::Change::kRenewTokens:
@@ -392,7 +499,8 @@ bool is_own(const access::Change& asked, const access_rules& rules, std::string_
     return false;
   const auto& one = asked.set_user();
   return one.name() == user && one.has_password() && !one.set_roles() && !one.has_disabled() &&
-         !one.has_requests_per_second() && !one.has_bytes_per_second();
+         !one.has_requests_per_second() && !one.has_bytes_per_second() && one.given_roles().empty() &&
+         one.taken_roles().empty() && !one.revoke_credentials();
 }
 
 }  // namespace
@@ -425,6 +533,9 @@ access_rules::result access_rules::change(const principal_view& by, std::string_
   access::Change asked;
   asked.ParseFromArray(change.data(), static_cast<int>(change.size()));
   const auto is_edit = asked.has_edit();
+  // A leaked token must be revocable even if it is an administrator's last.
+  const auto guards_login = level >= lasting_revocation_level && asked.needs_password() &&
+                            !asked.has_delete_token() && (!judged_ || has_admin_without_certificate());
   if (is_edit && level >= access_edits_level) {
     access::Change whole;
     if (auto failed = expand_edit(asked.edit(), whole))
@@ -432,11 +543,25 @@ access_rules::result access_rules::change(const principal_view& by, std::string_
     if (auto failed = refuse_escalation(by, whole))
       return std::move(*failed);
     asked = std::move(whole);
+  } else if (level >= lasting_revocation_level) {
+    if (auto failed = expand_partial(asked).or_else([&] { return refuse_escalation(by, asked); }))
+      return std::move(*failed);
   }
-  editor edits{*this, place, writes, level, is_edit};
+  const auto before = *this;
+  editor edits{*this, by, place, writes, level, is_edit};
   auto out = edits.run(asked);
-  if (out.code != errc::ok)
+  if (out.code == errc::ok && guards_login && judged_ && !has_admin_without_certificate())
+    out = {errc::last_admin,
+           "No administrator could log in any more, because this node takes no client certificates. "
+           "First give a user the role admin and a password."};
+  if (out.code != errc::ok) {
+    *this = before;
     return out;
+  }
+  if (const auto count = edits.revoked.count(); count > 0) {
+    out.body = edits.revoked.SerializeAsString();
+    edits.told += "; that revoked " + std::to_string(count) + (count == 1 ? " API token" : " API tokens");
+  }
   version_ = place;
   std::string now;
   put_little(now, version_);

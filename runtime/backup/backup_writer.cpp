@@ -75,6 +75,7 @@ std::unique_ptr<file_writer> backup_writer::create(const std::string& path) {
 catalog_entry backup_writer::commit(const backup_origin& origin) {
   contents_.cluster_id = origin.cluster_id;
   contents_.lineage = origin.lineage;
+  contents_.awaits_adoption = origin.awaits_adoption;
   const auto location = place_.location(contents_.name);
   // If this process was suspended for long, a prune has taken its files for leftovers.
   mark_running();

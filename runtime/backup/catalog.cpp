@@ -103,6 +103,20 @@ void sort_catalog(std::vector<catalog_entry>& entries) {
   }
 }
 
+std::string adoption_file(const std::string& lineage_id) {
+  return "adopted-" + lineage_id;
+}
+
+void mark_adopted(std::vector<catalog_entry>& entries, const std::vector<listed_file>& children) {
+  std::set<std::string> adopted;
+  for (const auto& one : entries)
+    if (one.contents &&
+        (!one.contents->awaits_adoption || has_file(children, adoption_file(one.lineage_id()))))
+      adopted.insert(one.lineage_id());
+  for (auto& one : entries)
+    one.is_adopted = !one.contents || adopted.contains(one.lineage_id());
+}
+
 /// The target's own error tells the caller whether another attempt may succeed.
 void require_readable(const catalog_entry& entry) {
   if (entry.read_error)
@@ -163,7 +177,23 @@ std::vector<catalog_entry> read_catalog(const target& place, const std::optional
       entries.push_back(std::move(entry));
   }
   sort_catalog(entries);
+  mark_adopted(entries, children);
   return entries;
+}
+
+void adopt_lineage(const target& place, const std::string& lineage_id) {
+  place.put(adoption_file(lineage_id),
+            "The backups of this lineage succeed those from which it was restored.\n");
+}
+
+bool is_adopted(const target& place, const std::string& lineage_id) {
+  return has_file(place.list("", listing::children), adoption_file(lineage_id));
+}
+
+bool awaits_adoption(const std::vector<catalog_entry>& entries, const backup_origin& origin) {
+  const auto tips = lineage_tips(entries, origin.cluster_id);
+  const auto own = std::ranges::find(tips, origin.lineage.id, &catalog_entry::lineage_id);
+  return origin.lineage.began_with_restore() && (own != tips.end() ? !own->is_adopted : !tips.empty());
 }
 
 std::vector<catalog_entry> finished_backups(const target& place, const std::optional<backup_key>& key) {
@@ -185,6 +215,12 @@ catalog_entry newest_among(const target& place, const std::vector<catalog_entry>
     return entries.back();
   }
   const auto tips = lineage_tips(entries, clusters.begin()->first);
+  if (const auto copy = std::ranges::find(tips, false, &catalog_entry::is_adopted);
+      tips.size() == 2 && copy == tips.begin() + 1)
+    throw std::runtime_error{
+        place.location("") + " holds backups of a cluster and of a copy that was restored from it: " +
+        lineages_text(tips) + remedy + ". If the copy has succeeded the cluster, run quorate backup adopt " +
+        place.location("") + " --lineage=" + copy->lineage_id()};
   if (have_forked(tips)) {
     require_readable(tips.front());
     throw std::runtime_error{place.location("") +
@@ -232,7 +268,8 @@ bool have_forked(const std::vector<catalog_entry>& tips) {
     // Old backups under a retired key must not stand in the way of newer ones.
     if (!parent || !child)
       return !is_older_by_index_and_time(earlier, tips.back());
-    return !child->is_child_of(*parent) || earlier.contents->cut.index > child->from_index;
+    return !later.is_adopted || !child->is_child_of(*parent) ||
+           earlier.contents->cut.index > child->from_index;
   };
   return std::ranges::adjacent_find(tips, diverge) != tips.end();
 }

@@ -28,6 +28,7 @@ struct catalog_entry {
   std::optional<manifest> contents;    ///< not authenticated
   std::int64_t modified_s = 0;         ///< of its newest file, since 1970
   std::exception_ptr read_error = {};  ///< set if it is unreadable
+  bool is_adopted = true;              ///< its lineage; see `adopt_lineage`
 
   /// Whether the operator has named this very backup, and so settles for what is intact in it.
   [[nodiscard]] bool is_named() const { return folder.empty(); }
@@ -58,10 +59,17 @@ struct catalog_entry {
 /// The same for a restore, which takes a backup with gaps only if `place` is that backup itself.
 [[nodiscard]] catalog_entry newest_backup(const target& place, const std::optional<backup_key>& key = {});
 
+/// A copy for a rehearsal may write to production's target. So the backups of a restored cluster succeed those of its source only once a
+/// person has said so, which this records in the target.
+void adopt_lineage(const target& place, const std::string& lineage_id);
+[[nodiscard]] bool is_adopted(const target& place, const std::string& lineage_id);
+/// Whether a new backup of this origin needs that. `entries` is the target's catalog.
+[[nodiscard]] bool awaits_adoption(const std::vector<catalog_entry>& entries, const backup_origin& origin);
+
 /// The newest backup of each of the cluster's lineages, ancestors first. `entries` is a catalog.
 [[nodiscard]] std::vector<catalog_entry> lineage_tips(const std::vector<catalog_entry>& entries,
                                                       const std::string& cluster_id);
-/// False only if each lineage began from the one before it, at or after that one's newest backup.
+/// False only if each lineage began from the one before it, at or after that one's newest backup, and is adopted.
 [[nodiscard]] bool have_forked(const std::vector<catalog_entry>& tips);
 /// "ID (newest backup NAME), ...".
 [[nodiscard]] std::string lineages_text(const std::vector<catalog_entry>& tips);

@@ -3,6 +3,7 @@
 
 #include "actors/bytes.hpp"
 #include "actors/hash.hpp"
+#include "actors/lineage_origin.hpp"
 #include "runtime/backup/target.hpp"
 #include "runtime/encoding/hex.hpp"
 #include "runtime/recovery/snapshot_file.hpp"
@@ -18,16 +19,26 @@ std::string id_digits(std::uint64_t id) {
   return encoding::to_hex(ordered_key(id));
 }
 
+std::uint64_t id_number(const std::string& digits) {
+  std::uint64_t number = 0;
+  std::from_chars(digits.data(), digits.data() + digits.size(), number, 16);
+  return number;
+}
+
 }  // namespace
+
+bool lineage_record::began_with_restore() const {
+  const auto number = id_number(id);
+  return recoveries > 0 && (number == lineage_id_for(automatic_restore, number) ||
+                            number == lineage_id_for(manual_restore, number));
+}
 
 bool lineage_record::is_child_of(const lineage_record& parent) const {
   // Nodes do not record the parent's ID, but `forced_epoch` and `rows_by_force` add these terms to its offset.
   constexpr std::uint64_t sessions_apart = std::uint64_t{1} << 40;
   constexpr std::uint64_t session_offsets = std::uint64_t{1} << 39;
-  std::uint64_t number = 0;
-  std::from_chars(id.data(), id.data() + id.size(), number, 16);
   return recoveries == parent.recoveries + 1 &&
-         sessions_from == parent.sessions_from + sessions_apart + number % session_offsets;
+         sessions_from == parent.sessions_from + sessions_apart + id_number(id) % session_offsets;
 }
 
 backup_origin backup_origin::of_snapshot(std::string_view beginning, const std::string& backup_name) {

@@ -21,11 +21,14 @@ struct lineage_record {
 
   /// Whether this lineage was restored or recovered directly from `parent`.
   [[nodiscard]] bool is_child_of(const lineage_record& parent) const;
+  /// False for a forced recovery, which only the cluster's own disk can begin.
+  [[nodiscard]] bool began_with_restore() const;
 };
 
 struct backup_origin {
   std::string cluster_id;
   lineage_record lineage;
+  bool awaits_adoption = false;  ///< by the target that gets the backup
 
   /// Reads the first bytes of a snapshot of group 0. Throws `damaged_backup` if they have no intact header.
   [[nodiscard]] static backup_origin of_snapshot(std::string_view beginning, const std::string& backup_name);

@@ -163,6 +163,7 @@ manifest manifest_of(const json& document) {
     out.lineage = lineage_record{lineage["id"].text(), lineage["recoveries"].number<std::uint32_t>(),
                                  lineage["from_index"].number(), lineage["sessions_from"].number()};
   }
+  out.awaits_adoption = fields.has("awaits_adoption");
   out.cut = cut_of(fields["cut"]);
   out.cut.index = fields["cut"]["index"].number();
   if (fields.has("encryption")) {
@@ -248,6 +249,8 @@ std::string manifest::text(const std::optional<backup_key>& key) const {
                          {"recoveries", lineage->recoveries},
                          {"from_index", lineage->from_index},
                          {"sessions_from", lineage->sessions_from}};
+  if (awaits_adoption)
+    fields["awaits_adoption"] = true;
   for (const auto& [path, one] : files)
     fields["files"].push_back({{"path", path}, {"bytes", one.bytes}, {"sha256", one.sha256}});
   if (key)

@@ -66,6 +66,7 @@ struct manifest {
   std::string name;
   std::string cluster_id;                 ///< survives restores, and differs between clusters of one name
   std::optional<lineage_record> lineage;  ///< older programs do not write it
+  bool awaits_adoption = false;           ///< see `adopt_lineage`
   cut_description cut;
   std::map<std::string, file> files;  ///< by `stored_path`
   std::string key_id;                 ///< empty without encryption, like the next two

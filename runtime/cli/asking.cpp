@@ -4,6 +4,8 @@
 #include "runtime/cli/keyspace_info.hpp"
 #include "runtime/cli/verbs.hpp"
 #include "runtime/encoding/base64.hpp"
+#include "runtime/base/json/user_json.hpp"
+#include "runtime/encoding/user_text.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -52,8 +54,8 @@ refused::refused(const reply& r)
 }
 
 endpoints common::cluster() const {
-  endpoints out{nodes, std::chrono::milliseconds{timeout_ms}, who};
-  out.trace_as(traceparent);
+  endpoints out{nodes, std::chrono::milliseconds{timeout_ms}, who, pin};
+  out.trace_as(trace_headers);
   return out;
 }
 
@@ -120,6 +122,18 @@ std::string read_value(const std::string& given) {
   if (bytes.size() > input_bytes_max)
     throw std::runtime_error{"standard input is too large: a request has at most 1.625 MiB"};
   return bytes;
+}
+
+json parse_argument(const std::string& name, std::string_view bytes) {
+  const auto text = encoding::user_text(bytes);
+  if (!text)
+    throw std::invalid_argument{"the value of " + name + " " + text.error()};
+  auto value = encoding::parse_user_json(*text, SIZE_MAX);
+  if (!value)
+    throw std::invalid_argument{
+        "the value of " + name + " " + value.error().message +
+        (text->find_first_of("{[\"") == std::string::npos ? "; a string needs double quotes" : "")};
+  return *std::move(value);
 }
 
 std::string parameters(const std::vector<std::pair<std::string, std::string>>& list) {

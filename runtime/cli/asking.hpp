@@ -19,10 +19,11 @@ struct common {
   std::uint64_t timeout_ms = 5'000;
   bool raw = false;  ///< answers as the node has sent them
   credentials who = {};
-  std::string keyspace = {};     ///< that data requests go to; empty: none
-  std::string shard = {};        ///< its number; empty: chosen by the key
-  std::string shards = {};       ///< the count that `shard` refers to; empty: not stated
-  std::string traceparent = {};  ///< empty: requests are not traced
+  std::string keyspace = {};  ///< that data requests go to; empty: none
+  std::string shard = {};     ///< its number; empty: chosen by the key
+  std::string shards = {};    ///< the count that `shard` refers to; empty: not stated
+  std::map<std::string, std::string> trace_headers = {};  ///< empty: requests are not traced
+  std::shared_ptr<cluster_pin> pin = nullptr;  ///< keeps all requests of a command with one cluster
 
   /// Returns the target of a data request, such as "/kv?limit=1", within `keyspace` and `shard`.
   [[nodiscard]] std::string scoped(const std::string& target) const;
@@ -64,6 +65,8 @@ void print_table(const std::vector<std::vector<std::string>>& rows);
 [[nodiscard]] std::string text_of(const nlohmann::json& object, const std::string& name);
 /// A value of the command line; "-": all of standard input.
 [[nodiscard]] std::string read_value(const std::string& given);
+/// Parses the value of the argument `name` as a node would. Throws std::invalid_argument, with the position of the fault.
+[[nodiscard]] nlohmann::json parse_argument(const std::string& name, std::string_view bytes);
 /// "?a=1&b=2" of those that are not empty.
 [[nodiscard]] std::string parameters(const std::vector<std::pair<std::string, std::string>>& list);
 /// The page of a key.

@@ -41,6 +41,10 @@ json verify_snapshot_or_keyspace(const std::string& path) {
     if (result.contains("gaps"))
       result.update({{"error", path + " is partial: it lacks " + count_text(result["gaps"].size(), "shard")},
                      {"state", "partial"}});
+    else if (result.contains("lacks_keyspaces"))
+      result.update({{"error", path + " is partial: it lacks the keyspaces " +
+                                   text_of(result, "keyspaces_not_included")},
+                     {"state", "partial"}});
   } catch (const std::runtime_error& e) {
     result["error"] = e.what();
   }

@@ -86,7 +86,9 @@ void add_backup_commands(command& root) {
   backup
       .add("create", "Add a backup of all data at one moment to the target",
            "quorate backup create s3://bucket/shop --key-file=backup.key --keep=7",
-           {target, key, keep.between(1),
+           {target, key,
+            flag("--unencrypted", "Without a key, save to S3 or beside encrypted backups all the same"),
+            keep.between(1),
             wait("Wait this long for all shards; then save the available ones, and exit with 1")
                 .by_default("1m")},
            run_backup_create)
@@ -120,6 +122,14 @@ void add_backup_commands(command& root) {
                 .by_default("10m")},
            run_backup_restore)
       .with_details("Start the nodes with --restore-if-empty first. Repeat the command to resume.");
+  backup
+      .add("adopt", "Make a restored cluster's backups the successors of those from which it was restored",
+           "quorate backup adopt backups",
+           {target, text_value("--lineage", "ID from backup list (default: that of the running cluster)"),
+            wait("Wait this long for the cluster")},
+           run_backup_adopt)
+      .with_details("Until then, a restore from the target must name a backup, because the cluster may be a "
+                    "rehearsal.");
   backup.add("key", "Create an encryption key", "quorate backup key backup.key",
              {text_value("file", "New file, or - for standard output").required(),
               flag("--show", "Only print the ID of an existing key")},

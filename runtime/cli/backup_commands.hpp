@@ -13,6 +13,7 @@ namespace quorate::cli {
 [[nodiscard]] int run_backup_verify(const invocation& args);
 [[nodiscard]] int run_backup_prune(const invocation& args);
 [[nodiscard]] int run_backup_restore(const invocation& args);
+[[nodiscard]] int run_backup_adopt(const invocation& args);
 [[nodiscard]] int run_backup_key(const invocation& args);
 
 /// Reads --key-file; unset without that option.

@@ -68,6 +68,8 @@ public:
       wanted.readers = 3;
     try {
       require_place_for_many(*place_);
+      catalog_ = backups::read_catalog(*place_, key_);
+      require_key_or_consent();
       with_cut(wanted, [&](cut_download& cut) { save(cut); });
     } catch (const std::runtime_error& e) {
       const auto* system = dynamic_cast<const std::system_error*>(&e);
@@ -79,6 +81,11 @@ public:
                    : "")};
     }
     note_missing_shards(created_.contents->cut);
+    if (created_.contents->awaits_adoption && !backups::is_adopted(*place_, created_.lineage_id()))
+      print_note("this cluster was restored from another one whose backups the target has. If it has "
+                 "succeeded that one, run "
+                 "quorate backup adopt " +
+                 args_.text("target") + "; until then, a restore must name its backup");
     const auto is_whole = created_.state == backups::backup_state::complete;
     if (rule_ && is_whole)
       prune_afterwards(*rule_);
@@ -91,8 +98,22 @@ public:
   }
 
 private:
+  void require_key_or_consent() const {
+    if (key_ || args_.has("--unencrypted"))
+      return;
+    const auto is_encrypted = [](const catalog_entry& one) {
+      return one.contents && !one.contents->key_id.empty();
+    };
+    const std::string remedy = "; add --key-file, or --unencrypted to save the data in plain text";
+    if (backups::is_s3_url(args_.text("target")))
+      throw std::invalid_argument{"a backup in S3 needs a key from quorate backup key" + remedy};
+    if (std::ranges::any_of(catalog_, is_encrypted))
+      throw std::invalid_argument{args_.text("target") + " has encrypted backups" + remedy};
+  }
+
   void save(cut_download& cut) {
-    const auto origin = cut.read_origin();
+    auto origin = cut.read_origin();
+    origin.awaits_adoption = backups::awaits_adoption(catalog_, origin);
     const auto is_whole = cut.description().gaps().empty();
     if (args_.has("--keep") && is_whole) {
       const backups::retention rule{args_.number("--keep"), origin.cluster_id, origin.lineage.id,
@@ -158,6 +179,7 @@ private:
   caught_signals signals_;
   std::unique_ptr<backups::target> place_ =
       backups::open_target(args_.text("target"), {signals_.descriptor()});
+  std::vector<catalog_entry> catalog_;      ///< before the backup
   std::optional<backups::retention> rule_;  ///< unset if nothing is to be pruned
   catalog_entry created_;
   json summary_;

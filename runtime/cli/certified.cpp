@@ -114,9 +114,10 @@ void revoke_certificates(const certificate_options& wanted) {
     if (std::filesystem::exists(earlier) && !revoke_certificate(place / "ca", earlier))
       print(earlier + ": the previous certificate is also revoked\n");
   }
-  print("Copy " + (place / "crl.pem").string() +
-        " to every node (cluster.tls.crl). Connections that use a revoked certificate close within 10 "
-        "seconds.\n");
+  print(
+      "Copy " + (place / "crl.pem").string() +
+      " to every node and client, beside ca.pem. Connections that use a revoked certificate close within 10 "
+      "seconds.\n");
 }
 
 void show_certificates(const certificate_options& wanted) {

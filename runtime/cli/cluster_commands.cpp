@@ -7,6 +7,7 @@
 #include "runtime/cli/reconfiguration.hpp"
 #include "runtime/cli/status_summary.hpp"
 #include "runtime/cli/verbs.hpp"
+#include "runtime/base/json/user_json.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -212,9 +213,8 @@ std::string choice_with_options(const invocation& args, const std::string& field
     const auto equals = option.find('=');
     if (equals == std::string::npos || equals == 0)
       throw std::invalid_argument{"--option: \"" + option + "\" must have the form NAME=VALUE"};
-    const auto value = json::parse(option.substr(equals + 1), nullptr, false);
-    body["options"][option.substr(0, equals)] =
-        value.is_discarded() ? json(option.substr(equals + 1)) : value;
+    const auto value = option.substr(equals + 1);
+    body["options"][option.substr(0, equals)] = encoding::parse_user_json(value).value_or(value);
   }
   return body.dump();
 }
@@ -347,8 +347,8 @@ void add_cluster_commands(command& root) {
            {text_value("name", "mencius, paxos, raft, or a custom protocol").suggest("mencius paxos raft"),
             option, wait, expect, force},
            run_protocol);
-  root.add("level", "Show the feature level, or raise it permanently once all nodes are upgraded",
-           "quorate level 9",
+  root.add("level", "Show the feature level, or raise it now instead of a day after an upgrade",
+           "quorate level 10",
            {number_value("level", "New feature level").between(1, UINT32_MAX), wait, expect}, run_level)
       .alias = "feature-level";
   root.add(

@@ -28,16 +28,21 @@ std::uint64_t factor_of(std::string_view suffix, value_type type) {
   return 0;
 }
 
-/// Returns the header for all requests of this process. The first call prints the trace's ID.
-const std::string& traceparent_of_process() {
-  static const auto header = [] {
-    const auto* inherited = std::getenv("TRACEPARENT");
-    const auto context = read_traceparent(inherited != nullptr ? inherited : "")
+/// Returns the headers for all requests of this process. The first call prints the trace's ID.
+const std::map<std::string, std::string>& trace_headers_of_process() {
+  static const auto headers = [] {
+    const auto* parent = std::getenv("TRACEPARENT");
+    const auto* state = std::getenv("TRACESTATE");
+    const auto context = read_trace_context(parent != nullptr ? parent : "", state != nullptr ? state : "")
                              .value_or(trace_context{random_key(), random_key().substr(0, 16)});
     print_note("trace " + context.trace);
-    return "00-" + context.trace + '-' + context.parent + "-01";
+    std::map<std::string, std::string> all{
+        {"traceparent", "00-" + context.trace + '-' + context.parent + (context.is_random ? "-03" : "-01")}};
+    if (!context.state.empty())
+      all["tracestate"] = context.state;
+    return all;
   }();
-  return header;
+  return headers;
 }
 
 parameter changed(parameter copy, bool parameter::*field) {
@@ -73,6 +78,10 @@ parameter parameter::required() const {
 
 parameter parameter::repeated() const {
   return changed(*this, &parameter::is_repeated);
+}
+
+parameter parameter::with_unit() const {
+  return changed(*this, &parameter::needs_unit);
 }
 
 parameter parameter::by_default(std::string_view value) const {
@@ -112,7 +121,7 @@ std::string parameter::label() const {
   }
   switch (type) {
   case value_type::milliseconds:
-    return "MS";
+    return needs_unit ? "TIME" : "MS";
   case value_type::seconds:
     return "SECONDS";
   case value_type::bytes:
@@ -149,6 +158,8 @@ std::string parameter::checked(const std::string& value) const {
   if (suffix == begin || factor == 0 || (*begin == '0' && suffix > begin + 1))
     throw invalid(is_duration ? "is not a duration, such as 30s, 5m, 12h or 7d"
                               : "is not a valid decimal integer");
+  if (needs_unit && suffix == end && value != "0")
+    throw invalid("needs a unit, such as " + value + "s or " + value + "ms");
   const auto limit = type == value_type::integer ? std::uint64_t{INT64_MAX} + (negative ? 1 : 0) : UINT64_MAX;
   if (error != std::errc{} || magnitude > limit / factor)
     throw invalid("does not fit into 64 bits");
@@ -211,9 +222,10 @@ std::string invocation::segment(const std::string& name) const {
 }
 
 common invocation::settings() const {
-  // An unset shell variable must not select the default cluster.
-  if (has("--endpoints") && text("--endpoints").empty())
-    throw std::invalid_argument{"--endpoints must not be empty"};
+  // An unset shell variable must not select the default cluster, or other credentials.
+  for (const std::string name : {"--endpoints", "--identity", "--config", "--token-file"})
+    if (has(name) && text(name).empty())
+      throw std::invalid_argument{name + " must not be empty"};
   const http_client::choices choices{text("--endpoints"), text("--config"), text("--token-file"),
                                      text("--identity")};
   common out{http_client::chosen_endpoints(choices), number("--timeout"), as_json()};
@@ -222,8 +234,9 @@ common invocation::settings() const {
   out.who.optional_on_loopback = !has("--config") && !has("--identity") && !has("--token-file") &&
                                  std::getenv("QUORATE_CURL_CONF") == nullptr &&
                                  std::getenv("QUORATE_TOKEN_FILE") == nullptr;
+  out.pin = pin;
   if (has("--trace"))
-    out.traceparent = traceparent_of_process();
+    out.trace_headers = trace_headers_of_process();
   if (chosen != nullptr && chosen->is_data_command) {
     out.keyspace = text("--keyspace");
     out.shard = text("--shard");

@@ -35,9 +35,11 @@ struct parameter {
   std::uint64_t min = 0;
   std::uint64_t max = UINT64_MAX;
   std::string_view implied = {};  ///< the value of a numeric option that is given without one
+  bool needs_unit = false;        ///< a duration after which data is gone
 
   [[nodiscard]] parameter required() const;
   [[nodiscard]] parameter repeated() const;
+  [[nodiscard]] parameter with_unit() const;
   [[nodiscard]] parameter by_default(std::string_view value) const;
   [[nodiscard]] parameter implying(std::string_view value) const;
   [[nodiscard]] parameter between(std::uint64_t low, std::uint64_t high = UINT64_MAX) const;
@@ -67,6 +69,7 @@ struct invocation {
   std::map<std::string, std::vector<std::string>> values;
   bool has_separator = false;    ///< the command line contains "--"
   bool has_own_timeout = false;  ///< the command line contains --timeout
+  std::shared_ptr<cluster_pin> pin = std::make_shared<cluster_pin>();
 
   [[nodiscard]] bool has(const std::string& name) const { return values.contains(name); }
   /// These return an empty or zero value for a missing parameter.

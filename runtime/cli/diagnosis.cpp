@@ -65,6 +65,7 @@ public:
       check_clock(*node);
     }
     check_versions();
+    check_level();
     check_endpoints();
     if (reference_ != nullptr)
       for (auto& about_shards : diagnose_shards(*reference_, nodes_, reports_))
@@ -327,8 +328,28 @@ private:
     for (const auto& [number, names] : by_version)
       list.append(list.empty() ? "" : "; ").append(number).append(" on ").append(listed(names));
     if (by_version.size() > 1)
-      add({"versions", "", "the nodes run mixed versions: " + list,
-           "Finish the rolling upgrade, then raise the feature level with quorate level."});
+      add({"versions", "", "the nodes run mixed versions: " + list, "Finish the rolling upgrade."});
+  }
+
+  void check_level() {
+    const auto reporter =
+        std::ranges::find_if(nodes_, [](const auto* node) { return node->view.contains("next_level"); });
+    if (reporter == nodes_.end())
+      return;
+    const auto& next = (*reporter)->view["next_level"];
+    const auto level = text_of(next, "level");
+    const auto present = "the cluster is at feature level " + text_of((*reporter)->view, "level") +
+                         " and lacks the fixes of level " + level;
+    if (next.contains("in_s"))
+      add({"level", "",
+           present + "; it rises by itself at " +
+               time_text(std::time(nullptr) + next.value("in_s", std::int64_t{0})),
+           "A rollback is possible until then. Run quorate level " + level +
+               " to raise it now, or restart a node with QUORATE_LEVEL_DELAY=never to hold it.",
+           true});
+    else
+      add({"level", "", present + "; it stays there because " + text_of(next, "held_by"),
+           "Remove that cause, or run quorate level " + level + " once all nodes are upgraded.", true});
   }
 
   void check_endpoints() {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The subcommands of `quorate actor` for timers, messages, dead letters and consumers.
-#include "runtime/cli/command.hpp"
+#include "runtime/cli/actor_scopes.hpp"
 #include "runtime/cli/output.hpp"
 #include "runtime/cli/split_following.hpp"
 #include "runtime/cli/verbs.hpp"
@@ -34,7 +34,8 @@ std::string effect_cell(const nlohmann::json& object, std::string_view field) {
   if (object.contains(name + "_base64"))
     return "base64:" + text_of(object, name + "_base64");
   const auto found = object.find(name);
-  if (found == object.end() || found->is_null() || (field == "keyspace" && text_of(object, name).empty()))
+  if (found == object.end() || found->is_null() ||
+      (field.ends_with("keyspace") && text_of(object, name).empty()))
     return "-";
   if (field.ends_with("_ms") && field != "max_age_ms")
     return time_text(found->get<std::int64_t>() / 1'000);
@@ -43,7 +44,9 @@ std::string effect_cell(const nlohmann::json& object, std::string_view field) {
 
 table effect_table(std::span<const effect_column> columns, const std::vector<nlohmann::json>& entries) {
   table rows(entries.size() + 1);
-  for (const auto& column : columns) {
+  std::vector<effect_column> all{{"KEYSPACE", "in_keyspace", true}};
+  all.append_range(columns);
+  for (const auto& column : all) {
     const auto is_blank = [&](const nlohmann::json& entry) {
       return effect_cell(entry, column.field) == "-";
     };
@@ -78,6 +81,24 @@ std::string with_filters(const invocation& args, std::string target) {
   return target;
 }
 
+/// Prints a row for each group. In JSON, the responses of further keyspaces are in the field "keyspaces".
+int print_groups(const invocation& args, const std::string& target, std::span<const effect_column> columns) {
+  std::vector<nlohmann::json> groups;
+  nlohmann::json all;
+  for (const auto& scope : actor_scopes(args)) {
+    auto to = scope.cluster();
+    const auto response = ask(to, {"GET", scope.scoped(target)});
+    const auto is_further = !all.is_null();
+    (is_further ? all["keyspaces"][scope.keyspace] : all) = parse_object(response.body);
+    for (auto& group : groups_in(response.body)) {
+      group["in_keyspace"] = is_further ? scope.keyspace : "";
+      groups.push_back(std::move(group));
+    }
+  }
+  print_listing(args.as_json(), all.dump(), effect_table(columns, groups));
+  return done;
+}
+
 int run_actor_backlog(const invocation& args) {
   constexpr auto columns = std::to_array<effect_column>({{"SHARD", "shard"},
                                                          {"TIMERS", "timers"},
@@ -85,9 +106,7 @@ int run_actor_backlog(const invocation& args) {
                                                          {"EVENTS", "events"},
                                                          {"DEAD LETTERS", "dead_letters"},
                                                          {"PAUSED", "paused"}});
-  const auto response = args.send({"GET", "/actors/backlog"});
-  print_listing(args.as_json(), response.body, effect_table(columns, groups_in(response.body)));
-  return done;
+  return print_groups(args, "/actors/backlog", columns);
 }
 
 void note_keyspace_of(const std::string& name, endpoints& to, const common& settings) {
@@ -103,8 +122,8 @@ void note_keyspace_of(const std::string& name, endpoints& to, const common& sett
 }
 
 /// Reads the pages of one group after the other, until it has more than --limit entries. A split begins it again.
-std::vector<nlohmann::json> read_effects(const invocation& args, endpoints& to, const std::string& list) {
-  const auto settings = args.settings();
+std::vector<nlohmann::json> read_effects(const invocation& args, const common& settings, endpoints& to,
+                                         const std::string& list) {
   const auto limit = args.number("--limit");
   const auto target = with_filters(args, "/actors/" + list);
   std::vector<nlohmann::json> entries;
@@ -127,7 +146,7 @@ std::vector<nlohmann::json> read_effects(const invocation& args, endpoints& to, 
       } catch (const refused& e) {
         if (e.shards.empty() || !settings.shard.empty())
           throw;
-        return read_effects(args, to, list);
+        return read_effects(args, settings, to, list);
       }
     }
   }
@@ -135,13 +154,19 @@ std::vector<nlohmann::json> read_effects(const invocation& args, endpoints& to, 
 }
 
 int list_effects_in(const invocation& args, const std::string& list, std::span<const effect_column> columns) {
-  const auto settings = args.settings();
-  auto to = settings.cluster();
+  const auto scopes = actor_scopes(args);
+  auto to = scopes.front().cluster();
   const auto limit = args.number("--limit");
-  auto entries = read_effects(args, to, list);
+  std::vector<nlohmann::json> entries;
+  for (auto scope = scopes.begin(); scope != scopes.end() && entries.size() <= limit; ++scope)
+    for (auto& entry : read_effects(args, *scope, to, list)) {
+      if (scope != scopes.begin())
+        entry["in_keyspace"] = scope->keyspace;
+      entries.push_back(std::move(entry));
+    }
   // A message's actor is its target, which may run anywhere.
-  if (entries.empty() && args.has("--actor") && list != "outbox")
-    note_keyspace_of(args.text("--actor"), to, settings);
+  if (entries.empty() && args.has("--actor") && list != "outbox" && scopes.size() == 1)
+    note_keyspace_of(args.text("--actor"), to, scopes.front());
   if (entries.size() > limit) {
     entries.resize(limit);
     print_note("only the first " + std::to_string(limit) + " are shown; raise --limit for more");
@@ -226,9 +251,8 @@ std::uint64_t repair_group(endpoints& to, const common& group, const std::string
 }
 
 /// The same for --shard, or else for each shard of the keyspace in which the backlog's field `needed`, if any, is not 0.
-std::uint64_t repair_groups(const invocation& args, const std::string& method, const std::string& target,
+std::uint64_t repair_groups(const common& settings, const std::string& method, const std::string& target,
                             const std::string& needed) {
-  const auto settings = args.settings();
   auto to = settings.cluster();
   std::uint64_t count = 0;
   const auto groups = groups_in(ask(to, {"GET", settings.scoped("/actors/backlog")}).body);
@@ -244,6 +268,14 @@ int print_repaired(const invocation& args, std::uint64_t count) {
   return done;
 }
 
+/// Posts to `target` in all groups that the command covers.
+int control_groups(const invocation& args, const std::string& target, const std::string& needed) {
+  std::uint64_t count = 0;
+  for (const auto& scope : actor_scopes(args))
+    count += repair_groups(scope, "POST", target, needed);
+  return print_repaired(args, count);
+}
+
 int print_repaired_one(const invocation& args, std::uint64_t count, const std::string& kind) {
   if (count == 0)
     throw refusal(404, "There is no such " + kind + (args.has("--keyspace") ? "." : " outside keyspaces."));
@@ -256,8 +288,9 @@ int change_letters_in(const invocation& args, const std::string& method, const s
     throw std::invalid_argument{"give either an ID or --all"};
   const auto target = with_filters(args, path);
   if (args.has("--all"))
-    return print_repaired(args, repair_groups(args, method, with_parameter(target, "all", "true"), needed));
-  const auto settings = args.settings();
+    return print_repaired(
+        args, repair_groups(named_actor_scope(args), method, with_parameter(target, "all", "true"), needed));
+  const auto settings = named_actor_scope(args);
   if (!settings.keyspace.empty() && settings.shard.empty())
     throw std::invalid_argument{"each shard has its own IDs; add --shard"};
   auto to = settings.cluster();
@@ -265,17 +298,21 @@ int change_letters_in(const invocation& args, const std::string& method, const s
 }
 
 int run_delete_timer(const invocation& args) {
-  const auto response = args.send({"DELETE", with_filters(args, "/actors/timers")});
+  const auto settings = named_actor_scope(args);
+  auto to = settings.cluster();
+  const auto response = ask(to, {"DELETE", settings.scoped(with_filters(args, "/actors/timers"))});
   return print_repaired_one(args, parse_object(response.body).value("count", std::uint64_t{0}), "timer");
 }
 
 int run_delete_consumer(const invocation& args) {
   return print_repaired_one(
-      args, repair_groups(args, "DELETE", with_filters(args, "/actors/consumers"), "time_ms"), "consumer");
+      args,
+      repair_groups(named_actor_scope(args), "DELETE", with_filters(args, "/actors/consumers"), "time_ms"),
+      "consumer");
 }
 
 int run_skip_event(const invocation& args) {
-  const auto settings = args.settings();
+  const auto settings = named_actor_scope(args);
   if (!settings.keyspace.empty() && settings.shard.empty())
     throw std::invalid_argument{"each shard has its own positions; add --shard"};
   auto to = settings.cluster();
@@ -284,15 +321,15 @@ int run_skip_event(const invocation& args) {
 }
 
 int run_pause_actors(const invocation& args) {
-  return print_repaired(args, repair_groups(args, "POST", "/actors/pause", ""));
+  return control_groups(args, "/actors/pause", "");
 }
 
 int run_resume_actors(const invocation& args) {
-  return print_repaired(args, repair_groups(args, "POST", "/actors/resume", "time_ms"));
+  return control_groups(args, "/actors/resume", "time_ms");
 }
 
 int run_reset_time(const invocation& args) {
-  return print_repaired(args, repair_groups(args, "POST", "/actors/reset_time", "time_ms"));
+  return control_groups(args, "/actors/reset_time", "time_ms");
 }
 
 int run_event_retention(const invocation& args) {
@@ -306,38 +343,41 @@ int run_event_retention(const invocation& args) {
                                    {"max_bytes", args.text("--max-bytes")},
                                    {"max_age_ms", args.text("--max-age")}});
   if (!changes.empty())
-    repair_groups(args, "PUT", "/actors/retention" + changes, "");
-  const auto response = args.send({"GET", "/actors/retention"});
-  print_listing(args.as_json(), response.body, effect_table(columns, groups_in(response.body)));
-  return done;
+    repair_groups(named_actor_scope(args), "PUT", "/actors/retention" + changes, "");
+  return print_groups(args, "/actors/retention", columns);
 }
 
 void add_retention_commands(command& actor) {
   actor.add_data("retention", "Show or set how many handled events each group keeps",
                  "quorate actor retention --max-age=24h --keyspace=orders",
-                 {duration_value("--max-age", "Erase handled events after this time; 0: never"),
+                 {duration_value("--max-age", "Erase handled events after this time; 0: never").with_unit(),
                   number_value("--max-events", "Keep this many events; 0: a million"),
                   parameter{"--max-bytes", value_type::bytes, "Keep this much, such as 500MB; 0: 1 GiB"}},
                  run_event_retention);
   actor.add_data("trim", "Erase the events that all consumers have handled, and print their number",
                  "quorate actor trim --keyspace=orders", {}, [](const invocation& args) {
-                   return print_repaired(args, repair_groups(args, "DELETE", "/actors/events", "events"));
+                   return print_repaired(
+                       args, repair_groups(named_actor_scope(args), "DELETE", "/actors/events", "events"));
                  });
+}
+
+void add_scope_flag(command& parent) {
+  parent.accepts.push_back(outside_keyspaces_flag());
+  std::ranges::for_each(parent.subcommands, add_scope_flag);
 }
 
 }  // namespace
 
 void add_effect_commands(command& actor) {
+  const auto other_commands = actor.subcommands.size();
   const auto of_actor = text_value("--actor", "Only those for this actor");
   const auto of_key = text_value("--key", "Only those for this key of the actor");
   const auto limit = number_value("--limit", "Print at most this many").by_default("1000").between(1);
   const auto id = number_value("id", "ID in the listing");
   const auto all = flag("--all", "All of them instead of one ID");
   const auto name = text_value("actor", "Name of the actor").required();
-  actor
-      .add_data("backlog", "Count pending timers and messages, retained events and dead letters",
-                "quorate actor backlog", {}, run_actor_backlog)
-      .with_details("It covers group 0, or each shard of --keyspace.");
+  actor.add_data("backlog", "Count pending timers and messages, retained events and dead letters",
+                 "quorate actor backlog", {}, run_actor_backlog);
   actor
       .add_data("timers", "List the pending timers", "quorate actor timers --keyspace=orders",
                 {of_actor, of_key, limit}, run_list_timers)
@@ -394,6 +434,7 @@ void add_effect_commands(command& actor) {
                 "Set the actors' time back to the members' clocks; print the number of changed groups",
                 "quorate actor reset-time --keyspace=orders", {}, run_reset_time)
       .with_details("Use it after those clocks were ahead.");
+  std::ranges::for_each(std::span{actor.subcommands}.subspan(other_commands), add_scope_flag);
 }
 
 }  // namespace quorate::cli

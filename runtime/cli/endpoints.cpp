@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/cli/endpoints.hpp"
 
+#include "actors/idempotency_key.hpp"
 #include "runtime/base/http_client/built_in_endpoints.hpp"
 #include "runtime/encoding/hex.hpp"
 
@@ -27,6 +28,14 @@ constexpr milliseconds stream_silence_max{20'000};
 /// A stream that ends sooner counts as a failed attempt.
 constexpr milliseconds stream_established_after{1'000};
 
+/// A node acknowledges a revocation only when all nodes have it, or after the default of `timeouts.rules`.
+constexpr milliseconds revocation_wait{11'000};
+
+std::string automatic_key() {
+  const auto now = std::chrono::system_clock::now().time_since_epoch();
+  return idempotency_key::automatic(static_cast<std::uint64_t>(now / milliseconds{1}), random_key());
+}
+
 bool uses_tls(const http_client::address& node, const credentials& who) {
   return node.scheme == url_scheme::https ||
          (node.scheme == url_scheme::unspecified && (!who.ca.empty() || !who.certificate.empty()));
@@ -41,8 +50,13 @@ bool leaves_outcome_unknown(const http_client::response& r) {
   return r.status == 500 || r.status == 502 || r.status == 504 || (r.status == 503 && !has_error_code(r, ""));
 }
 
-bool is_transient(unsigned status) {
-  return status == 429 || (status >= 502 && status <= 504);
+bool is_from_other_cluster(const http_client::response& r) {
+  return r.status == 421 && has_error_code(r, "wrong_cluster");
+}
+
+/// Whether another node, or the same one later, may serve the request.
+bool is_transient(const http_client::response& r) {
+  return r.status == 429 || (r.status >= 502 && r.status <= 504) || is_from_other_cluster(r);
 }
 
 /// Whether a rejection also holds for an earlier attempt whose outcome is unknown. That is so if the state
@@ -135,8 +149,10 @@ private:
   std::set<std::size_t> permanent_;
 };
 
-endpoints::endpoints(const std::string& list, milliseconds timeout, credentials who)
-    : nodes_(http_client::parse_addresses(list)), timeout_(timeout), who_(std::move(who)) {
+endpoints::endpoints(const std::string& list, milliseconds timeout, credentials who,
+                     std::shared_ptr<cluster_pin> pin)
+    : nodes_(http_client::parse_addresses(list)), timeout_(timeout), who_(std::move(who)),
+      pin_(std::move(pin)) {
   for (const auto& node : nodes_) {
     if (uses_tls(node, who_) && !tls_)
       tls_ = std::make_shared<const http_client::client_tls>(http_client::credentials{
@@ -173,9 +189,26 @@ http_client::result endpoints::attempt(const request& what, http_client::limits 
     http_client::ask_for_built_in(out);
     if (!who_.authorization.empty() && (secure || !who_.optional_on_loopback))
       out.fields["Authorization"] = who_.authorization;
-    if (!traceparent_.empty())
-      out.fields["traceparent"] = traceparent_;
-    auto result = open_->send(out, within, sink);
+    out.fields.insert(trace_headers_.begin(), trace_headers_.end());
+    out.fields["User-Agent"] = "quorate";
+    if (const auto identity = pin_ ? pin_->identity() : ""; pin_)
+      out.fields["X-Quorate-Cluster"] = identity.empty() ? "*" : identity;
+    // A stream may never return.
+    const auto is_accepted = [&](const http_client::response& head) {
+      const auto identity = head.field("x-quorate-cluster");
+      return !pin_ || identity.empty() || pin_->accept(node.text(), identity);
+    };
+    auto watched = sink;
+    if (sink.begin)
+      watched.begin = [&](const http_client::response& head, http_client::limits& limits) {
+        static_cast<void>(is_accepted(head));
+        sink.begin(head, limits);
+      };
+    auto result = open_->send(out, within, watched);
+    if (const auto* got = std::get_if<http_client::response>(&result);
+        got != nullptr && is_accepted(*got) && is_from_other_cluster(*got) && pin_ &&
+        pin_->identity() != out.fields["X-Quorate-Cluster"])
+      continue;
     const auto* error = std::get_if<http_client::error>(&result);
     if (error != nullptr && error->cause == http_client::error::kind::cancelled)
       throw cancelled{};
@@ -204,16 +237,17 @@ reply endpoints::ask(const request& what) {
 }
 
 reply endpoints::download(const request& what, const http_client::body_sink& sink) {
-  const auto deadline = steady_clock::now() + timeout_;
-  // An attempt that the deadline cuts short at once would only turn a rejection into an unknown outcome.
-  const auto last_start = deadline - timeout_ / 10;
   const auto is_write = what.method != "GET";
+  const auto extra = is_write && what.target.starts_with("/access/") ? revocation_wait : milliseconds{0};
+  const auto deadline = steady_clock::now() + timeout_ + extra;
+  // An attempt that the deadline cuts short at once would only turn a rejection into an unknown outcome.
+  const auto last_start = deadline - extra - timeout_ / 10;
   auto sent = what;
-  if (is_write && sent.repeat == repetition::with_key)
-    sent.fields.emplace("Idempotency-Key", random_key());
+  const auto has_own_key = is_write && sent.repeat == repetition::with_key &&
+                           sent.fields.emplace("Idempotency-Key", automatic_key()).second;
   // A frozen node still accepts connections, so each gets only its share of the time.
   const auto patient = nodes_.size() == 1 || what.long_answer || what.repeat == repetition::never;
-  const http_client::limits within{.inactivity = patient ? timeout_ : for_one(),
+  const http_client::limits within{.inactivity = (patient ? timeout_ : for_one()) + extra,
                                    .deadline = what.long_answer ? steady_clock::time_point::max() : deadline};
   failures failed{*this};
   std::optional<reply> rejection;
@@ -231,15 +265,19 @@ reply endpoints::download(const request& what, const http_client::body_sink& sin
       sent.repeat = repetition::never;
       outcome_unknown = false;
       continue;
+    } else if (has_own_key && !outcome_unknown && got.status == 422 &&
+               has_error_code(got, "idempotency_expired")) {
+      sent.fields["Idempotency-Key"] = idempotency_key::automatic(0, random_key());
+      continue;
     } else {
       outcome_unknown = outcome_unknown || (is_write && leaves_outcome_unknown(got));
       failed.add(summary_of(got));
       const auto status = got.status;
+      const auto may_pass = is_transient(got);
       rejection = reply{status, std::move(got.body), std::move(got.fields)};
-      if (status < 400 || covers_earlier_attempts(sent, status) ||
-          (!is_transient(status) && !outcome_unknown))
+      if (status < 400 || covers_earlier_attempts(sent, status) || (!may_pass && !outcome_unknown))
         return *std::move(rejection);
-      if (!is_transient(status))
+      if (!may_pass)
         throw unanswered{"the request may have been executed; the last response was: " +
                          summary_of({status, rejection->body, {}})};
     }
@@ -294,7 +332,7 @@ void endpoints::follow(const std::function<request()>& again,
         failed.add(*error);
       else if (const auto& got = std::get<http_client::response>(result); got.status / 100 == 2)
         failed.add("the stream was closed");
-      else if (is_transient(got.status))
+      else if (is_transient(got))
         failed.add(summary_of(got));
       else
         throw refused_stream{got.status, got.body};

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "runtime/base/http_client/connection.hpp"
+#include "runtime/base/sockets/cluster_pin.hpp"
 #include "runtime/base/sockets/url.hpp"
 
 #include <chrono>
@@ -32,7 +33,7 @@ struct request {
   repetition repeat = repetition::with_key;
 };
 
-/// Returns a new Idempotency-Key.
+/// Returns 32 random hexadecimal digits.
 [[nodiscard]] std::string random_key();
 
 struct reply {
@@ -103,7 +104,9 @@ public:
 class endpoints {
 public:
   /// `list`: URLs or "host:port", separated by commas. Throws std::invalid_argument where it is none.
-  endpoints(const std::string& list, std::chrono::milliseconds timeout, credentials who = {});
+  /// With `pin`, all requests go to the cluster that has responded first.
+  endpoints(const std::string& list, std::chrono::milliseconds timeout, credentials who = {},
+            std::shared_ptr<cluster_pin> pin = nullptr);
   ~endpoints();
   endpoints(endpoints&&) noexcept;
 
@@ -119,7 +122,7 @@ public:
   /// Makes all calls throw `cancelled` while `descriptor` is readable.
   void cancel_on(int descriptor) { cancel_descriptor_ = descriptor; }
   /// Sends this W3C header with every request, unless it is empty.
-  void trace_as(std::string traceparent) { traceparent_ = std::move(traceparent); }
+  void trace_as(std::map<std::string, std::string> headers) { trace_headers_ = std::move(headers); }
   /// Closes the connection, so that the next request goes to the next endpoint.
   void use_next();
   /// The endpoint that gave the last response, in a form that the constructor accepts.
@@ -140,9 +143,10 @@ private:
   std::vector<http_client::address> nodes_;
   std::chrono::milliseconds timeout_;
   credentials who_;
-  std::string traceparent_;
+  std::map<std::string, std::string> trace_headers_;
   std::size_t current_ = 0;
   int cancel_descriptor_ = -1;
+  std::shared_ptr<cluster_pin> pin_;
   std::shared_ptr<const http_client::client_tls> tls_;
   std::unique_ptr<http_client::connection> open_;  ///< to the current node
 };

@@ -63,10 +63,7 @@ std::string entity_target(const invocation& args) {
 }
 
 nlohmann::json parsed_argument(const invocation& args, const std::string& name) {
-  auto value = nlohmann::json::parse(read_value(args.text(name)), nullptr, false);
-  if (value.is_discarded())
-    throw std::invalid_argument{"the argument " + name + " is not valid JSON; a string needs double quotes"};
-  return value;
+  return parse_argument(name, read_value(args.text(name)));
 }
 
 int run_entity_list(const invocation& args) {

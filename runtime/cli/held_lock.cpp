@@ -4,6 +4,7 @@
 #include "runtime/cli/etcd_lock.hpp"
 #include "runtime/cli/output.hpp"
 #include "runtime/cli/server_events.hpp"
+#include "runtime/machines/kv/lock_keys.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -51,7 +52,8 @@ held_lock::~held_lock() {
   if (lease_.empty() || left <= milliseconds{0})
     return;
   try {
-    endpoints to{settings_.nodes, std::min(left, milliseconds{settings_.timeout_ms}), settings_.who};
+    endpoints to{settings_.nodes, std::min(left, milliseconds{settings_.timeout_ms}), settings_.who,
+                 settings_.pin};
     static_cast<void>(to.ask({"DELETE", lease_target(lease_)}));
   } catch (const std::exception&) {
     // The lease expires by itself.
@@ -163,9 +165,13 @@ bool held_lock::try_to_take(endpoints& to) {
     const auto renewed = renew_or_grant(to);
     auto token = found.field("x-quorate-create-revision");
     if (found.status == 404 || !renewed) {
-      const auto created =
-          ask_expecting(to, {"PUT", key_target("?lease=" + lease_), options_.value, {{"If-None-Match", "*"}}},
-                        {200, 404, 412});
+      const auto created = ask_expecting(
+          to,
+          {"PUT",
+           key_target("?lease=" + lease_),
+           options_.value,
+           {{"If-None-Match", "*"}, {"Content-Type", std::string{kvs::lock_keys::content_type}}}},
+          {200, 404, 412});
       if (created.status == 412)
         return false;
       if (created.status == 404)
@@ -204,7 +210,7 @@ void held_lock::keep_renewing() {
     try {
       if (!to) {
         to.emplace(settings_.nodes, std::min(options_.ttl / 2, milliseconds{settings_.timeout_ms}),
-                   settings_.who);
+                   settings_.who, settings_.pin);
         to->cancel_on(stopping_.descriptor());
       }
       key_changed_.clear();

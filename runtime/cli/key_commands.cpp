@@ -65,11 +65,20 @@ int run_put(const invocation& args) {
 }
 
 int run_del(const invocation& args) {
-  if (args.has("--prefix") && args.has("--if-revision"))
-    throw std::invalid_argument{"--if-revision applies to one key, not to --prefix"};
+  if (args.has("--all") == args.has("key"))
+    throw std::invalid_argument{"give either a key or --all"};
+  if (args.has("--prefix") && args.text("key").empty())
+    throw std::invalid_argument{"the prefix is empty; to delete all keys, give only --all"};
+  const auto is_range = args.has("--prefix") || args.has("--all");
+  if (is_range && args.has("--if-revision"))
+    throw std::invalid_argument{"--if-revision applies to one key, not to --prefix or --all"};
+  if (!is_range && args.has("--in-parts"))
+    throw std::invalid_argument{"--in-parts needs --prefix or --all"};
   reply response;
-  if (args.has("--prefix"))
-    response.body = R"({"deleted":)" + std::to_string(delete_prefix(args.settings(), args.text("key"))) + "}";
+  if (is_range)
+    response.body = R"({"deleted":)" +
+                    std::to_string(delete_prefix(args.settings(), args.text("key"), args.has("--in-parts"))) +
+                    "}";
   else
     response = args.send(conditional({"DELETE", kv(args.text("key"))}, args));
   print_result(args.as_json(), response, "deleted");
@@ -143,12 +152,16 @@ void add_key_commands(command& root) {
       run_get);
   root.add_data("put", "Set a key and print the revision", "quorate put config/colour red --ttl=10m",
                 {key, text_value("value", "Value, or - for standard input").required(),
-                 duration_value("--ttl", "Expire the key after this time").between(1),
+                 duration_value("--ttl", "Expire the key after this time").with_unit().between(1),
                  number_value("--lease", "Attach the key to this lease").between(1),
                  flag("--if-absent", "Only if the key does not exist"), if_revision},
                 run_put);
   root.add_data("del", "Delete a key and print the number of keys deleted", "quorate del --prefix sessions/",
-                {key, flag("--prefix", "Delete all keys with this prefix"), if_revision}, run_del);
+                {text_value("key", "Key"),
+                 flag("--prefix", "Delete all keys with this prefix, at once in each shard"),
+                 flag("--all", "Delete all keys"),
+                 flag("--in-parts", "Delete any number of keys, in steps that readers can see"), if_revision},
+                run_del);
   root.add_data("incr", "Add to an integer value and print the result", "quorate incr visits 5",
                 {key, parameter{"by", value_type::integer, "Amount to add"}.by_default("1")}, run_incr)
       .with_details("The value is a 64-bit integer.");

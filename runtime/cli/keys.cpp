@@ -4,6 +4,8 @@
 #include "runtime/cli/output.hpp"
 #include "runtime/cli/server_events.hpp"
 #include "runtime/cli/split_following.hpp"
+#include "runtime/encoding/base64.hpp"
+#include "runtime/machines/kv/limits.hpp"
 #include "runtime/shards/shard_scope.hpp"
 
 #include <nlohmann/json.hpp>
@@ -74,7 +76,23 @@ void scan(const common& c, const scan_options& o) {
 namespace {
 
 /// Deletes the prefix outside keyspaces or in one shard, and adds the number of keys to `deleted`.
-void delete_prefix_in_group(const common& c, endpoints& to, const std::string& prefix,
+void delete_prefix_at_once(const common& c, endpoints& to, const std::string& prefix,
+                           std::uint64_t& deleted) {
+  const auto range =
+      prefix.empty() ? json{{"all", true}} : json{{"prefix_base64", encoding::to_base64(prefix)}};
+  const json txn{{"success", json::array({json{{"delete", range}}})}};
+  const auto response = to.ask({"POST", c.scoped("/txn"), txn.dump(), {}, true});
+  if (response.status == 413 && error_code_of(response) == "too_large" && prefix.size() <= kvs::key_bytes_max)
+    throw std::runtime_error{"these are too many keys to delete at once; " + std::to_string(deleted) +
+                             " were deleted. Add --in-parts to delete them in steps"};
+  if (response.status != 200)
+    throw refused{response};
+  deleted +=
+      parse_object(response.body).at("responses").at(0).at("delete").at("deleted").get<std::uint64_t>();
+}
+
+/// The same in several commands.
+void delete_prefix_in_parts(const common& c, endpoints& to, const std::string& prefix,
                             std::uint64_t& deleted) {
   progress_line progress;
   // Listing from the start again would pass all keys deleted so far.
@@ -129,10 +147,12 @@ std::string shard_count_of(common c, endpoints& to) {
 
 }  // namespace
 
-std::uint64_t delete_prefix(const common& c, const std::string& prefix) {
+std::uint64_t delete_prefix(const common& c, const std::string& prefix, bool in_parts) {
   auto to = c.cluster();
   std::uint64_t deleted = 0;
-  const auto delete_in = [&](const common& group) { delete_prefix_in_group(group, to, prefix, deleted); };
+  const auto delete_in = [&](const common& group) {
+    (in_parts ? delete_prefix_in_parts : delete_prefix_at_once)(group, to, prefix, deleted);
+  };
   // The node finds the shard of a tag for each request.
   if (c.keyspace.empty() || (c.shard.empty() && tag_of_prefix(prefix))) {
     delete_in(c);

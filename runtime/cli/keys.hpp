@@ -34,7 +34,7 @@ void watch(const common& c, const watch_options& o);
 
 /// Deletes all keys with a prefix, however many there are: one command takes only so many. In a keyspace,
 /// it goes through the shards one after another. \returns how many there were
-[[nodiscard]] std::uint64_t delete_prefix(const common& c, const std::string& prefix);
+[[nodiscard]] std::uint64_t delete_prefix(const common& c, const std::string& prefix, bool in_parts);
 
 /// What the key-value store keeps of its past; changed first, where something is not 0.
 void show_history(const common& c, std::uint64_t revisions, std::uint64_t bytes);

@@ -30,7 +30,7 @@ int run_lease_grant(const invocation& args) {
   const auto granted_ms = parse_object(response.body).value("ttl_ms", std::uint64_t{0});
   if (granted_ms > args.number("ttl") && !args.as_json() && ::isatty(STDERR_FILENO) != 0)
     print_note("the lease got the minimum TTL of " + std::to_string(granted_ms / 1'000) + " s instead of " +
-               args.text("ttl") + " ms; for seconds, write " + args.text("ttl") + "s");
+               args.text("ttl") + " ms");
   return done;
 }
 
@@ -86,8 +86,7 @@ void add_lease_commands(command& root) {
               "holds the keys of one tag, which each command names with --key; list can omit it.");
   lease.add_data(
       "grant", "Create a lease and print its ID", "quorate lease grant 30s",
-      {duration_value("ttl", "Time to live, in milliseconds or with a unit; at least 2s is granted")
-           .required(),
+      {duration_value("ttl", "Time to live, with a unit; at least 2s is granted").with_unit().required(),
        key},
       run_lease_grant);
   lease.add_data("keep-alive", "Renew a lease once and print its TTL in milliseconds",
@@ -103,7 +102,8 @@ void add_lease_commands(command& root) {
   const auto program =
       text_value("program", "Program and arguments, after --; gets QUORATE_FENCING_TOKEN").repeated();
   const auto ttl = duration_value("--ttl", "Replace a failed holder after this time")
-                       .by_default("10000")
+                       .with_unit()
+                       .by_default("10s")
                        .between(2'000, 86'400'000);
   const auto wait =
       duration_value("--wait", "Give up after this time, or at once with 0 (default: wait forever)")
@@ -114,8 +114,8 @@ void add_lease_commands(command& root) {
                 [](const invocation& args) { return run_lock_or_election(args, false); })
       .with_details("The exit code is the program's. If the lock is lost, or cannot be renewed in time, the "
                     "program and its descendants are terminated and the exit code is 1. The fencing token is "
-                    "higher for each later holder. The lock is the key NAME, which does not exclude etcd's "
-                    "clients; --etcd takes their lock instead, as etcdctl lock does.");
+                    "higher for each later holder. The lock is the key NAME. Outside keyspaces, it also "
+                    "excludes etcd's clients, whose queue --etcd joins.");
   root.add_data(
       "elect", "Campaign in an election, and lead until stopped or until a program exits",
       "quorate elect scheduler \"$HOSTNAME\" -- ./scheduler",

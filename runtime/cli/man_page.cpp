@@ -75,7 +75,7 @@ The outcome is unknown: the request may have been executed, or may still be.
 Defaults for
 .BR \-\-endpoints ", " \-K ", " \-\-identity " and " \-\-token\-file .
 .TP
-.B TRACEPARENT
+.B TRACEPARENT, TRACESTATE
 The trace that
 .B \-\-trace
 continues.

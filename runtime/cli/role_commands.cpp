@@ -80,29 +80,18 @@ int print_role(const invocation& args, const json& role) {
   return done;
 }
 
-int store_role(const invocation& args, const std::string& body) {
-  args.send({"PUT", "/access/roles/" + args.segment("name"), body});
+int store_role(const invocation& args, const std::string& body,
+               std::map<std::string, std::string> conditions = {}) {
+  args.send({"PUT", "/access/roles/" + args.segment("name"), body, std::move(conditions)});
   auto role = parse_object(body);
   role["name"] = args.text("name");
   return print_role(args, role);
 }
 
-/// Returns the grants in a form that can be written back, without the one at position `omitted`.
-json current_grants(const invocation& args, std::uint64_t omitted = 0) {
-  const auto role = existing_role(args);
-  if (omitted > list_of(role, "grants").size())
-    throw refusal(404, "the role " + args.text("name") + " has no grant " + std::to_string(omitted));
-  auto grants = json::array();
-  std::uint64_t number = 0;
-  for (const auto& grant : list_of(role, "grants"))
-    if (++number != omitted)
-      grants.push_back(simplified_grant(grant));
-  // Writing it back would move the boundary of a range.
-  if (grants.dump().contains(replacement_character))
-    throw std::runtime_error{
-        "the role " + args.text("name") +
-        " has a key range that is not UTF-8: replace all its grants with quorate role set"};
-  return grants;
+/// `field` says whether the grant is added or removed.
+int change_grant(const invocation& args, const std::string& field, const json& grant) {
+  args.send({"PATCH", "/access/roles/" + args.segment("name"), json{{field, json::array({grant})}}.dump()});
+  return print_role(args, existing_role(args));
 }
 
 /// Returns null if no option describes a grant.
@@ -138,19 +127,24 @@ int run_role_add(const invocation& args) {
   if (!find_role(args).is_null())
     throw std::runtime_error{"the role " + args.text("name") +
                              " already exists: extend it with quorate role grant"};
-  return store_role(args, R"({"grants":[)" + (grant.is_null() ? "" : grant.dump()) + "]}");
+  return store_role(args, R"({"grants":[)" + (grant.is_null() ? "" : grant.dump()) + "]}",
+                    {{"If-None-Match", "*"}});
 }
 
 int run_role_grant(const invocation& args) {
-  const auto grant = described_grant(args);
-  auto grants = current_grants(args);
-  if (std::find(grants.begin(), grants.end(), grant) == grants.end())
-    grants.push_back(grant);
-  return store_role(args, R"({"grants":)" + grants.dump() + "}");
+  return change_grant(args, "add_grants", described_grant(args));
 }
 
 int run_role_revoke(const invocation& args) {
-  return store_role(args, R"({"grants":)" + current_grants(args, args.number("grant")).dump() + "}");
+  const auto role = existing_role(args);
+  const auto number = args.number("grant");
+  if (number > list_of(role, "grants").size())
+    throw refusal(404, "the role " + args.text("name") + " has no grant " + std::to_string(number));
+  const auto grant = simplified_grant(list_of(role, "grants").at(number - 1));
+  if (grant.dump().contains(replacement_character))
+    throw std::runtime_error{"this grant has a key range that is not UTF-8: replace all grants of " +
+                             args.text("name") + " with quorate role set"};
+  return change_grant(args, "remove_grants", grant);
 }
 
 }  // namespace

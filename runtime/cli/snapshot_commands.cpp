@@ -86,8 +86,15 @@ int run_snapshot_save(const invocation& args) {
   from.cancel_on(file.interrupt_descriptor());
   json summary;
   try {
-    summary =
-        download_snapshot(from, args.has("--local") ? "/snapshot?consistency=local" : "/snapshot", file);
+    summary = download_snapshot(
+        from,
+        "/snapshot" + parameters({{"consistency", args.has("--local") ? "local" : ""},
+                                  {"without_keyspaces", args.has("--without-keyspaces") ? "true" : ""}}),
+        file);
+    // A node of 0.6.0 does not refuse it.
+    if (summary.contains("keyspaces_not_included") && !args.has("--without-keyspaces"))
+      throw std::runtime_error{"it lacks the keyspaces " + text_of(summary, "keyspaces_not_included") +
+                               "; save everything with quorate backup create"};
   } catch (const std::runtime_error& e) {
     print_note("no snapshot was saved: " + std::string{e.what()});
     return failed;
@@ -95,9 +102,6 @@ int run_snapshot_save(const invocation& args) {
   file.commit();
   summary["file"] = path;
   std::fprintf(stderr, "%s bytes\n", text_of(summary, "bytes").c_str());
-  if (summary.contains("keyspaces_not_included"))
-    print_note("the snapshot has no data of the keyspaces " + text_of(summary, "keyspaces_not_included") +
-               "; save everything with quorate backup create, or each with quorate keyspace backup");
   if (!file.is_standard_output())
     print_fields(args.as_json(), summary);
   return done;
@@ -144,7 +148,8 @@ void add_snapshot_commands(command& root) {
       .add("save", "Download and verify a snapshot, then replace the file; --timeout limits only inactivity",
            example,
            {text_value("file", "File, or - for standard output").required(),
-            flag("--local", "Accept one node's state, which may be stale, even without a majority")},
+            flag("--local", "Accept one node's state, which may be stale, even without a majority"),
+            flag("--without-keyspaces", "Save it although it lacks the data of the keyspaces")},
            run_snapshot_save)
       .with_details("A node can be restored from the file, which gets mode 0600.");
   snapshot.add("status", "Verify a snapshot file and show which state it holds",

@@ -70,6 +70,8 @@ json inspect_snapshot(const std::string& path, progress_line* progress) {
   }
   auto summary = snapshot_summary(file.head());
   summary["rows"] = rows;
+  if (!file.head().omitted_keyspaces().empty())
+    summary["lacks_keyspaces"] = true;
   if (!keyspaces.empty())
     summary["keyspaces_not_included"] = keyspaces;
   return summary;

@@ -4,6 +4,7 @@
 #include "runtime/cli/descriptors.hpp"
 #include "runtime/cli/output.hpp"
 #include "runtime/cli/password_input.hpp"
+#include "runtime/cli/user_sync.hpp"
 #include "runtime/cli/verbs.hpp"
 
 #include <nlohmann/json.hpp>
@@ -52,9 +53,10 @@ int print_user(const invocation& args, const json& user) {
 }
 
 /// Applies `change` and prints the user. Reading it again could fail: the change may end the caller's own
-/// access.
-int change_user(const invocation& args, json user, const json& change) {
-  args.send({"PUT", "/access/users/" + args.segment("name"), change.dump()});
+/// access. `condition` is the header that says whether the user must exist.
+int change_user(const invocation& args, json user, const json& change,
+                const std::string& condition = "If-Match") {
+  args.send({"PUT", "/access/users/" + args.segment("name"), change.dump(), {{condition, "*"}}});
   for (auto field = change.begin(); field != change.end(); ++field)
     if (field.key() == "password")
       user["password"] = !field->is_null();
@@ -63,6 +65,27 @@ int change_user(const invocation& args, json user, const json& change) {
     else
       user[field.key()] = *field;
   return print_user(args, user);
+}
+
+/// Sends a request that ends the user or token in the parameter `name`. Prints that below `title`, and the tokens that have ended with it.
+int revoke_and_list(const invocation& args, const request& what, const std::string& title,
+                    const std::string& name) {
+  const auto response = args.send(what);
+  const auto result = parse_object(response.body);
+  print_listing(args.as_json(), response.body, {{title}, {args.text(name)}});
+  if (args.as_json())
+    return done;
+  const auto& listed = list_of(result, "revoked_tokens");
+  for (const auto& token : listed)
+    print_note("also revoked: the token " + text_of(token, "number") + " of " + text_of(token, "user") +
+               (text_of(token, "label").empty() ? "" : " (" + text_of(token, "label") + ")"));
+  if (const auto count = result.value("revoked", std::size_t{0}); count > listed.size())
+    print_note("also revoked: " + std::to_string(count - listed.size()) + " more tokens");
+  return done;
+}
+
+int remove_and_list(const invocation& args, const std::string& collection, const std::string& name) {
+  return revoke_and_list(args, {"DELETE", collection + args.segment(name)}, "REMOVED", name);
 }
 
 bool role_exists(const invocation& args, const std::string& name) {
@@ -103,18 +126,27 @@ int run_user_list(const invocation& args) {
 }
 
 int run_user_add(const invocation& args) {
-  const auto existing = find_user(args);
-  if (!existing.is_null() && args.has("--if-absent"))
+  const auto if_exists = [&args](const json& existing) {
+    if (!args.has("--if-absent"))
+      throw std::runtime_error{"the user " + args.text("name") +
+                               " already exists: change it with quorate user set"};
     return print_user(args, existing);
-  if (!existing.is_null())
-    throw std::runtime_error{"the user " + args.text("name") +
-                             " already exists: change it with quorate user set"};
+  };
+  // Only to spare a prompt for the password.
+  if (const auto existing = find_user(args); !existing.is_null())
+    return if_exists(existing);
   auto change = user_settings(args);
   if (args.has("--password-file") || args.has("--ask-password"))
     change["password"] = read_new_password(args.text("--password-file"));
   const json user{
       {"name", args.utf8("name")}, {"roles", json::array()}, {"disabled", false}, {"password", false}};
-  return change_user(args, user, change);
+  try {
+    return change_user(args, user, change, "If-None-Match");
+  } catch (const refused& failed) {
+    if (failed.error != "precondition_failed")
+      throw;
+    return if_exists(existing_user(args));
+  }
 }
 
 int run_user_set(const invocation& args) {
@@ -134,15 +166,18 @@ int run_user_passwd(const invocation& args) {
 }
 
 int change_roles(const invocation& args, bool grant) {
-  const auto user = existing_user(args);
+  auto user = existing_user(args);
+  const auto names = role_names(args, "roles");
+  args.send({"PATCH", "/access/users/" + args.segment("name"),
+             json{{grant ? "add_roles" : "remove_roles", names}}.dump()});
   auto roles = user.value("roles", std::vector<std::string>{});
-  for (const auto& role : role_names(args, "roles")) {
-    if (std::erase(roles, role) == 0 && !grant)
-      throw refusal(404, args.text("name") + " does not have the role " + role);
-    if (grant)
+  for (const auto& role : names)
+    if (!grant)
+      std::erase(roles, role);
+    else if (!std::ranges::contains(roles, role))
       roles.push_back(role);
-  }
-  return change_user(args, user, {{"roles", roles}});
+  user["roles"] = roles;
+  return print_user(args, user);
 }
 
 int run_token_list(const invocation& args) {
@@ -163,7 +198,8 @@ int run_token_list(const invocation& args) {
   return done;
 }
 
-int run_token_create(const invocation& args) {
+/// `target` creates or rotates a token.
+int issue_token(const invocation& args, const std::string& target) {
   auto body = json::object();
   if (args.has("--expires-in"))
     body["expires_in_s"] = args.number("--expires-in");
@@ -172,7 +208,7 @@ int run_token_create(const invocation& args) {
   if (args.has("--label"))
     body["label"] = args.utf8("--label");
   // Each attempt would generate another token.
-  const request create{"POST", "/access/tokens", body.dump(), {}, false, repetition::never};
+  const request create{"POST", target, body.dump(), {}, false, repetition::never};
   auto to = args.settings().cluster();
   // Finds a node that responds, since the write gets only one attempt.
   static_cast<void>(ask(to, {"GET", "/access/me"}));
@@ -268,25 +304,47 @@ void add_user_commands(command& root) {
   user.add("enable", "Undo user disable", "quorate user enable alice", {name}, [](const invocation& args) {
     return change_user(args, existing_user(args), {{"disabled", false}});
   });
-  user.add("remove", "Delete a user", "quorate user remove alice", {name},
-           [](const invocation& args) { return args.remove("/access/users/", "name"); })
+  user.add(
+      "sync", "Give users exactly these roles, and disable those that an earlier sync has listed",
+      "quorate user sync managed shop=writer metrics=observer",
+      {text_value("mark", "A role without grants, which marks these users").required(),
+       text_value("users", "NAME=ROLE,ROLE").required().repeated()},
+      [](const invocation& args) {
+        return sync_users(args, list_of(parse_object(args.send({"GET", "/access/users"}).body), "users"));
+      });
+  user.add("revoke-credentials",
+           "Revoke a user's password, tokens and certificates, and the tokens that they have created",
+           "quorate user revoke-credentials alice", {name}, [](const invocation& args) {
+             return revoke_and_list(
+                 args, {"PATCH", "/access/users/" + args.segment("name"), R"({"revoke_credentials":true})"},
+                 "REVOKED", "name");
+           });
+  user.add("remove", "Delete a user, and revoke the tokens that the user has created",
+           "quorate user remove alice", {name},
+           [](const invocation& args) { return remove_and_list(args, "/access/users/", "name"); })
       .alias = "delete";
 
   auto& token = root.add("token", "Manage API tokens", "quorate token create alice");
   token.add("list", "List the tokens, without their secrets", "quorate token list alice",
             {text_value("user", "List only this user's tokens")}, run_token_list);
+  const auto label = text_value("--label", "Say what the token is for");
+  const auto lifetime =
+      parameter{"--expires-in", value_type::seconds, "Lifetime, at most 365d (default: 30d)"}.between(
+          1, 31'536'000);
+  const auto output = text_value("--output", "Write the token to this new file, mode 0600, and print its ID");
+  const auto id = number_value("id", "ID from token list").required();
   token.add("create", "Create a token and print it, this once",
             "quorate token create alice --expires-in=7d --output=alice.token",
-            {text_value("user", "Owner of the token (default: yourself)"),
-             text_value("--label", "Say what the token is for"),
-             parameter{"--expires-in", value_type::seconds, "Lifetime, at most 365d (default: 30d)"}.between(
-                 1, 31'536'000),
-             text_value("--output", "Write the token to this new file, mode 0600, and print its ID")},
-            run_token_create);
+            {text_value("user", "Owner of the token (default: yourself)"), label, lifetime, output},
+            [](const invocation& args) { return issue_token(args, "/access/tokens"); });
+  token.add("rotate", "Replace a token with a new one, and keep the tokens that it has created",
+            "quorate token rotate 4711 --output=new.token", {id, label, lifetime, output},
+            [](const invocation& args) {
+              return issue_token(args, "/access/tokens/" + args.text("id") + "/rotate");
+            });
   token
-      .add("revoke", "Delete a token", "quorate token revoke 4711",
-           {number_value("id", "ID from token list").required()},
-           [](const invocation& args) { return args.remove("/access/tokens/", "id"); })
+      .add("revoke", "Delete a token, and all tokens that it has created", "quorate token revoke 4711", {id},
+           [](const invocation& args) { return remove_and_list(args, "/access/tokens/", "id"); })
       .alias = "delete";
 
   auto& access =

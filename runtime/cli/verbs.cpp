@@ -121,23 +121,28 @@ int report(const std::exception& error, int code) {
 int run(int argc, char** argv) {
   occupy_standard_descriptors();
   end_on_signals_as_process_one();
+  auto is_data_command = false;
+  // A script takes that code for a missing key, which a misspelt keyspace does not show.
+  const auto report_refusal = [&](const refused& e) {
+    return report(e, is_data_command && e.error == "no_such_keyspace" ? failed : e.code);
+  };
   try {
     const auto root = all_commands();
     const auto args = parse_command_line(root, version_text(), {argv + std::min(argc, 1), argv + argc});
     if (args)
       args->check_keyspace_options();
+    is_data_command = args && args->chosen->is_data_command;
     const auto code = args ? args->chosen->run(*args) : done;
     flush_output();
     return code;
   } catch (const std::invalid_argument& e) {
     return report(e, misused);
   } catch (const refused& e) {
-    return report(e, e.code);
+    return report_refusal(e);
   } catch (const unanswered& e) {
     return report(e, unknown);
   } catch (const refused_stream& e) {
-    const refused rejection{reply{e.status, e.what(), {}}};
-    return report(rejection, rejection.code);
+    return report_refusal(refused{reply{e.status, e.what(), {}}});
   } catch (const nlohmann::json::exception& e) {
     print_note(std::string{"the response has an unexpected form: "} + e.what());
     return failed;

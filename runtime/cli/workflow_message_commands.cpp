@@ -24,12 +24,9 @@ std::string message_argument(const invocation& args, const std::string& name) {
 /// Returns an argument that becomes a part of a larger JSON body.
 std::string json_argument(const invocation& args, const std::string& name) {
   const auto bytes = message_argument(args, name);
-  const auto text = encoding::user_text(bytes);
-  if (!text)
-    throw std::invalid_argument{"the value of " + name + " " + text.error()};
-  if (!nlohmann::json::accept(*text))
-    throw std::invalid_argument{"the value of " + name + " is not valid JSON"};
-  return std::string{*text};
+  static_cast<void>(parse_argument(name, bytes));
+  // Writing it again could change its numbers.
+  return std::string{*encoding::user_text(bytes)};
 }
 
 /// Repeats a request that `make` builds for a wait of so many milliseconds while it is pending. Nothing after --timeout.

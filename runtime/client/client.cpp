@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/client/client.hpp"
 
+#include "actors/idempotency_key.hpp"
 #include "runtime/client/callback_thread.hpp"
 #include "runtime/client/keyspace_client.hpp"
 #include "runtime/client/network_session.hpp"
@@ -14,7 +15,7 @@ namespace quorate {
 
 namespace {
 
-/// Not for ever: the cluster forgets idempotency keys when enough others have come.
+/// Far below the lifetime of an automatic idempotency key.
 constexpr std::chrono::seconds settled_within{60};
 constexpr std::chrono::milliseconds check_pause{20};
 /// As those that come over HTTP: behind who has sent them, and nobody has said.
@@ -66,13 +67,21 @@ client::answer client::settle(const std::string& key, const payload& body, std::
 client::answer client::settle_in(const shard_selector& part, const std::string& key, const payload& body,
                                  std::string idempotency) {
   check_may_block();
-  if (idempotency.empty())
-    idempotency = "settle-" + std::to_string(random_seed()) + "-" + std::to_string(random_seed());
+  const auto random = std::to_string(random_seed()) + "-" + std::to_string(random_seed());
+  if (idempotency.empty()) {
+    const auto since_1970 = std::chrono::system_clock::now().time_since_epoch();
+    idempotency = idempotency_key::automatic(
+        static_cast<std::uint64_t>(since_1970 / std::chrono::milliseconds{1}), random);
+  }
   auto in_doubt = false;  // whether an earlier attempt may have been executed
   for (const auto until = std::chrono::steady_clock::now() + settled_within;;) {
     std::promise<answer> told;
     submit_to(part, key, body, idempotency, [&told](const answer& a) { told.set_value(a); });
     auto a = told.get_future().get();
+    if (a.code == errc::idempotency_expired && !in_doubt) {
+      idempotency = idempotency_key::automatic(0, random);
+      continue;
+    }
     const auto open =
         a.code == errc::unknown_outcome || a.code == errc::session_expired || never_ordered(a.code);
     // No node has ever been reached, and each has said why: that is no outage.
@@ -80,7 +89,7 @@ client::answer client::settle_in(const shard_selector& part, const std::string& 
       return a;
     // These are decided before the idempotency key is looked up, so they say nothing about earlier attempts.
     const auto rejected = a.code == errc::shutting_down || a.code == errc::forbidden ||
-                          a.code == errc::no_such_keyspace ||
+                          a.code == errc::no_such_keyspace || a.code == errc::idempotency_expired ||
                           (a.code == errc::moved && !part.machine.empty());
     if (rejected ? in_doubt : open && std::chrono::steady_clock::now() > until)
       return {errc::unknown_outcome,

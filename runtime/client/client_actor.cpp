@@ -3,6 +3,7 @@
 
 #include "actors/shell/actor_exceptions.hpp"
 #include "actors/shell/io_bound.hpp"
+#include "runtime/base/sockets/cluster_pin.hpp"
 #include "runtime/client/client_keyspaces.hpp"
 #include "runtime/client/client_pools.hpp"
 #include "runtime/client/client_reads.hpp"
@@ -157,6 +158,11 @@ private:
     const auto node = msg.attempt % client_nodes_max;
     if (!msg.service || attempts_[node] != msg.attempt)
       return;
+    if (setup_.connections != nullptr && !msg.identity.empty() &&
+        !pin_.accept(setup_.connections->address_of(node), msg.identity)) {
+      return avoid_foreign_node(node);
+    }
+    foreign_.erase(node);
     if (services_[node] != msg.service) {
       self_->monitor(caf::actor_cast<caf::actor>(msg.service));
       // A restarted node's welcome may overtake the news that its predecessor has exited.
@@ -191,6 +197,20 @@ private:
     pools_.connected(node);
     carry_out();
     set_connected(node, true);
+  }
+
+  void avoid_foreign_node(std::size_t node) {
+    const auto why =
+        setup_.connections->address_of(node) + " belongs to another cluster of this name, and is not used";
+    if (foreign_.insert(node).second)
+      setup_.warn(why);
+    // A new cluster has taken the place of this one, so what a watch waits for is gone.
+    if (2 * foreign_.size() > services_.size() &&
+        std::ranges::none_of(services_, [](const auto& service) { return service != nullptr; })) {
+      streams_.close(errc::compacted);
+      keyspaces_.fail_all(errc::no_quorum, why);
+      carry_out();
+    }
   }
 
   void forget_connection(std::size_t node) {
@@ -253,6 +273,19 @@ private:
         return {};
       all += (all.empty() ? "" : "; ") + why;
     }
+    return all;
+  }
+
+  /// What is known of the nodes while none was ever reached; otherwise empty.
+  [[nodiscard]] std::string why_never_connected() const {
+    if (reached_ || setup_.connections == nullptr)
+      return {};
+    std::string all;
+    for (std::size_t node = 0; node < why_.size(); ++node)
+      all += (all.empty() ? "" : "; ") + (why_[node].why.empty() ? setup_.connections->address_of(node) +
+                                                                       " has not completed a handshake; "
+                                                                       "check the client's TLS settings"
+                                                                 : why_[node].why);
     return all;
   }
 
@@ -456,8 +489,11 @@ private:
       else
         inbox_->keyspaces.erase(keyspace);
     }
-    for (const auto& [done, description] : todo.descriptions)
+    for (auto& [done, description] : todo.descriptions) {
+      if (auto why = description.code == errc::no_quorum ? why_never_connected() : ""; !why.empty())
+        description.why = std::move(why);
       done(description);
+    }
     for (auto& [id, response] : todo.responses)
       respond(id, std::move(response));
     for (const auto& why : todo.stalls)
@@ -516,7 +552,9 @@ private:
       const std::lock_guard lock{inbox_->mutex};
       --inbox_->open_queries;
     }
-    if (response.code != errc::ok && response.body.empty()) {
+    if (const auto why = response.code == errc::no_quorum ? why_never_connected() : ""; !why.empty()) {
+      response.body = payload{why};
+    } else if (response.code != errc::ok && response.body.empty()) {
       const auto why = hopeless();
       response.body = payload{why.empty() ? default_error_message(response.code) : why};
     }
@@ -543,6 +581,8 @@ private:
   std::uint64_t epoch_ = 0;           ///< of the members that are followed
   std::vector<std::string> members_;  ///< their addresses
   bool reached_ = false;              ///< some node has served us
+  cluster_pin pin_;
+  std::set<std::size_t> foreign_;  ///< the nodes that were reported as belonging to another cluster
   std::vector<caf::strong_actor_ptr> services_;
   std::vector<std::uint64_t> attempts_;
   std::map<std::size_t, time_point> hello_sent_;              ///< by node

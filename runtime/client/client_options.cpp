@@ -20,18 +20,6 @@ constexpr std::chrono::seconds lookup_timeout{5};
 constexpr std::chrono::seconds lookup_timeout_per_node{2};
 constexpr std::chrono::milliseconds lookup_pause{100};
 
-http_client::credentials client_credentials(const connection_settings& settings) {
-  const auto* from_environment = std::getenv("QUORATE_IDENTITY");
-  const std::string identity =
-      settings.identity.empty() && from_environment != nullptr ? from_environment : settings.identity;
-  if (identity.empty() || !settings.curl_config.empty())
-    return http_client::chosen_credentials(settings);
-  // The shell's other variables must not turn a program with an identity into another user.
-  return settings.token_file.empty()
-             ? http_client::read_identity(identity)
-             : http_client::chosen_credentials({.token_file = settings.token_file, .identity = identity});
-}
-
 tls_files peer_tls_files(http_client::credentials user) {
   // The files are read again when they change, and the program may have left its working directory by then.
   for (auto* path : {&user.ca, &user.certificate, &user.key, &user.crl, &user.token_file})
@@ -142,7 +130,7 @@ client_options client_options::from(const connection_settings& settings) {
       else
         endpoints.push_back(std::move(node));
   }
-  const auto user = client_credentials(settings);
+  const auto user = http_client::chosen_credentials(settings);
   out.tls = peer_tls_files(user);
   if (!endpoints.empty())
     look_up_peers(endpoints, user, out);

@@ -22,7 +22,7 @@ kv::answer<Value> read_answer(const client::answer& from) {
   const auto bytes = from.shown.empty() ? from.body.view() : from.shown.view();
   if (from.code != errc::ok)
     out.why = from.body.view();
-  else if (!out.value.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())))
+  else if (!out.value().ParseFromArray(bytes.data(), static_cast<int>(bytes.size())))
     out = {errc::corrupt, "the key-value store's response cannot be parsed", {}};
   return out;
 }
@@ -49,12 +49,26 @@ std::optional<kv::answer<kvs::msg::Answer>> query_txn(const kv_transport& throug
   kv::answer<kvs::msg::Answer> out{read.code, read.why, {}};
   if (!read.ok())
     return out;
-  if (read.value.revision() == 0)
+  if (read.value().revision() == 0)
     return std::nullopt;
-  out.value.set_revision(read.value.revision());
-  read.value.clear_revision();
-  *out.value.mutable_txn() = std::move(read.value);
+  out.value().set_revision(read.value().revision());
+  read.value().clear_revision();
+  *out.value().mutable_txn() = std::move(read.value());
   return out;
+}
+
+/// Returns a callback that passes changes to `told`, and an error to `ended`.
+template <class Told>
+auto with_end(Told told, kv_watch::end_callback ended) {
+  if (!ended)
+    throw std::invalid_argument{"a watch needs a callback for its end"};
+  return
+      [told = std::move(told), ended = std::move(ended)](const kv_watch::events& now, const auto&... cursor) {
+        if (now.code == errc::ok)
+          told(now, cursor...);
+        else
+          ended({now.code, now.why});
+      };
 }
 
 }  // namespace
@@ -122,9 +136,7 @@ kv::answer<kvs::msg::RangeAnswer> kv::list(std::string_view prefix) {
 
 std::optional<std::string> kv::value(std::string_view key) {
   const auto found = get(key);
-  if (!found.ok())
-    throw std::runtime_error{found.why};
-  return found.value.entries_size() == 0 ? std::nullopt : std::optional{found.value.entries(0).value()};
+  return found.value().entries_size() == 0 ? std::nullopt : std::optional{found.value().entries(0).value()};
 }
 
 std::map<std::string, std::string> kv::values(std::string_view prefix) {
@@ -134,15 +146,14 @@ std::map<std::string, std::string> kv::values(std::string_view prefix) {
   range.set_bytes_max(std::uint64_t{8} << 20);
   for (auto more = true; more;) {
     const auto page = read(range);
-    if (!page.ok())
-      throw std::runtime_error{page.why};
-    for (const auto& e : page.value.entries())
+    for (const auto& e : page.value().entries())
       out.emplace(e.key().substr(prefix.size()), e.value());
-    more = page.value.more() && page.value.entries_size() > 0;
+    more = page.value().more() && page.value().entries_size() > 0;
     if (more)
-      range.set_key(page.value.entries(page.value.entries_size() - 1).key() + '\0');
+      range.set_key(page.value().entries(page.value().entries_size() - 1).key() + '\0');
     // All of it at one moment.
-    range.set_revision(page.value.moment());
+    range.set_revision(page.value().moment());
+    *range.mutable_shard_revisions() = page.value().shard_revisions();
   }
   return out;
 }
@@ -186,9 +197,7 @@ kv::answer<kvs::msg::Answer> kv::settle(const kvs::msg::Txn& txn) {
 
 kvs::msg::TxnAnswer kv::commit(const kvs::msg::Txn& txn) {
   auto told = settle(txn);
-  if (!told.ok())
-    throw std::runtime_error{told.why};
-  return std::move(*told.value.mutable_txn());
+  return std::move(*told.value().mutable_txn());
 }
 
 kvs::msg::Command kv::lease_command(std::string_view key) const {
@@ -259,7 +268,7 @@ kv_watch::kv_watch(const kv_transport& through, const kvs::msg::Range& range, ca
     }
     // From now on: whatever is acknowledged after this is told, at whichever node the stream begins.
     if (range.revision() <= 0)
-      from = static_cast<std::uint64_t>(at.value.revision()) + 1;
+      from = static_cast<std::uint64_t>(at.value().revision()) + 1;
   }
   // The first revision is the empty store.
   from = std::max<std::uint64_t>(from, 2);
@@ -278,12 +287,14 @@ kv_watch::~kv_watch() {
   client_.unfollow(stream_);
 }
 
-std::unique_ptr<kv_watch> kv::watch(const kvs::msg::Range& range, kv_watch::callback told) {
-  return std::make_unique<kv_watch>(transport_, range, std::move(told));
+std::unique_ptr<kv_watch> kv::watch(const kvs::msg::Range& range, kv_watch::callback told,
+                                    kv_watch::end_callback ended) {
+  return std::make_unique<kv_watch>(transport_, range, with_end(std::move(told), std::move(ended)));
 }
 
-std::unique_ptr<kv_watch> kv::watch(std::string_view prefix, kv_watch::callback told) {
-  return watch(under(prefix), std::move(told));
+std::unique_ptr<kv_watch> kv::watch(std::string_view prefix, kv_watch::callback told,
+                                    kv_watch::end_callback ended) {
+  return watch(under(prefix), std::move(told), std::move(ended));
 }
 
 kv::answer<keyspace_cursor> kv::cursor(std::string_view prefix) {
@@ -294,8 +305,9 @@ kv::answer<keyspace_cursor> kv::cursor(std::string_view prefix) {
 }
 
 std::unique_ptr<keyspace_watch> kv::watch_all(std::string_view prefix, keyspace_watch::callback told,
-                                              keyspace_cursor from) {
-  return std::make_unique<keyspace_watch>(transport_, under(prefix), std::move(told), std::move(from));
+                                              kv_watch::end_callback ended, keyspace_cursor from) {
+  return std::make_unique<keyspace_watch>(transport_, under(prefix),
+                                          with_end(std::move(told), std::move(ended)), std::move(from));
 }
 
 }  // namespace quorate

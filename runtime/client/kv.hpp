@@ -10,6 +10,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <stdexcept>
 #include <string>
 #include <vector>
 
@@ -21,7 +22,7 @@ class kv_watch {
 public:
   struct events {
     errc code =
-        errc::ok;  ///< else the watch has ended: compacted where some of what it had to tell is forgotten
+        errc::ok;  ///< else the watch has ended; kv::watch and kv::watch_all pass that to their `ended`
     std::string why = {};  ///< one sentence where code is not ok
     std::int64_t revision = 0;
     std::vector<kvs::msg::Event> list = {};
@@ -29,6 +30,8 @@ public:
   };
   /// Runs on a thread of the client: see client::follow.
   using callback = std::function<void(const events&)>;
+  /// The same, once, if the watch ends by itself: with compacted if some of what it had to tell is forgotten.
+  using end_callback = std::function<void(const failure&)>;
 
   /// `through` outlives it. See kv::watch. Waits for an answer where it is to begin now; not from a callback.
   kv_watch(client& through, const kvs::msg::Range& range, callback told);
@@ -72,16 +75,31 @@ private:
 ///
 ///   quorate::client c{{.cluster = "demo", .nodes = {{"127.0.0.1", 7101}}}};
 ///   quorate::kv store{c};
-///   store.put("greeting", "hello");
-///   if (const auto found = store.get("greeting"); found.ok() && found.value.entries_size() == 1) …
+///   store.put("greeting", "hello").value();  // throws if it has failed
+///   if (const auto found = store.get("greeting"); found.ok() && found.value().entries_size() == 1) …
 class kv {
 public:
   template <class Value>
-  struct answer {
+  class [[nodiscard]] answer {
+  public:
+    answer() = default;
+    answer(errc result, std::string cause, Value value)
+        : code(result), why(std::move(cause)), value_(std::move(value)) {}
+
+    [[nodiscard]] bool ok() const { return code == errc::ok; }
+    /// Throws std::runtime_error with `why` unless the request has succeeded.
+    template <class Self>
+    auto&& value(this Self&& self) {
+      if (!self.ok())
+        throw std::runtime_error{self.why};
+      return std::forward<Self>(self).value_;
+    }
+
     errc code = errc::ok;
     std::string why;  ///< one sentence where code is not ok
-    Value value;
-    [[nodiscard]] bool ok() const { return code == errc::ok; }
+
+  private:
+    Value value_;
   };
   template <class Value>
   using callback = std::function<void(answer<Value>)>;
@@ -137,17 +155,21 @@ public:
   answer<kvs::msg::Answer> revoke(std::int64_t lease, std::string_view key);
 
   /// Changes of the keys in a range, as long as the result lives: from `range.revision` on, or, where that is 0, from now on.
-  [[nodiscard]] std::unique_ptr<kv_watch> watch(const kvs::msg::Range& range, kv_watch::callback told);
+  [[nodiscard]] std::unique_ptr<kv_watch> watch(const kvs::msg::Range& range, kv_watch::callback told,
+                                                kv_watch::end_callback ended);
   /// The same for all keys that begin so, from now on.
-  [[nodiscard]] std::unique_ptr<kv_watch> watch(std::string_view prefix, kv_watch::callback told);
+  [[nodiscard]] std::unique_ptr<kv_watch> watch(std::string_view prefix, kv_watch::callback told,
+                                                kv_watch::end_callback ended);
   /// The newest revision of every shard of the keyspace. It needs a majority of each, and permission to read `prefix`.
   /// A list that is read afterwards and a `watch_all` from this cursor together miss no change.
   [[nodiscard]] answer<keyspace_cursor> cursor(std::string_view prefix);
   /// Changes of the keys with `prefix` in all shards of the keyspace, as long as the result lives: after `from`, or from now on if
   /// that is empty. Ends with compacted if a shard no longer has its position, and with no_such_keyspace if the keyspace is dropped
   /// or `from` belongs to another one. Outside a keyspace and on a single shard, both functions fail with invalid_command.
-  [[nodiscard]] std::unique_ptr<keyspace_watch>
-  watch_all(std::string_view prefix, keyspace_watch::callback told, keyspace_cursor from = {});
+  [[nodiscard]] std::unique_ptr<keyspace_watch> watch_all(std::string_view prefix,
+                                                          keyspace_watch::callback told,
+                                                          kv_watch::end_callback ended,
+                                                          keyspace_cursor from = {});
   /// All keys that begin so.
   [[nodiscard]] static kvs::msg::Range under(std::string_view prefix);
 

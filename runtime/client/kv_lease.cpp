@@ -54,7 +54,7 @@ kv_lease::kv_lease(keyspace_client keyspace, std::string key, std::chrono::milli
     const auto from = now();
     const auto granted = kv{place_}.grant(ttl_, key_);
     if (granted.ok()) {
-      id_ = granted.value.lease().id();
+      id_ = granted.value().lease().id();
       until_ = from + ttl_;
       break;
     }
@@ -81,7 +81,7 @@ void kv_lease::renew() {
     const auto renewed = pending.get();
     // Where it has ended it never comes back.
     if (renewed.ok() &&
-        (renewed.value.leases().list_size() != 1 || renewed.value.leases().list(0).ttl_ms() <= 0)) {
+        (renewed.value().leases().list_size() != 1 || renewed.value().leases().list(0).ttl_ms() <= 0)) {
       ended_ = true;
       until_ = duration{};
       return;

@@ -3,6 +3,7 @@
 #include "actors/wording.hpp"
 #include "runtime/client/kv_lease.hpp"
 #include "runtime/client/kv_txn.hpp"
+#include "runtime/machines/kv/lock_keys.hpp"
 
 #include <algorithm>
 #include <condition_variable>
@@ -77,7 +78,7 @@ status kv_lock::try_acquire(const keyspace_client& place) {
   const auto current = store_.read(lock_key_query(key_));
   if (!current.ok())
     return failure{current.code, current.why};
-  if (current.value.entries_size() > 0)
+  if (current.value().entries_size() > 0)
     return std::nullopt;
   const auto sent_at = kv_lease::now();
   const auto granted = store_.grant(options_.ttl, key_);
@@ -85,15 +86,22 @@ status kv_lock::try_acquire(const keyspace_client& place) {
     return failure{granted.code, granted.why};
   // Destroying the lease also undoes a put whose outcome is unknown.
   std::unique_ptr<kv_lease> lease{
-      new kv_lease{place, key_, options_.ttl, granted.value.lease().id(), sent_at}};
-  const auto taken = store_.txn(kv_txn{}.absent(key_).put(key_, options_.value, lease->id()));
+      new kv_lease{place, key_, options_.ttl, granted.value().lease().id(), sent_at}};
+  kvs::msg::Txn txn = kv_txn{}.absent(key_).put(key_, options_.value, lease->id());
+  txn.mutable_success(0)->mutable_put()->set_content_type(std::string{kvs::lock_keys::content_type});
+  const auto taken = store_.txn(txn);
+  if (taken.code == errc::precondition_failed) {
+    // A client of the etcd API holds it, and each attempt costs writes.
+    std::this_thread::sleep_for(lock_check_interval_max);
+    return std::nullopt;
+  }
   if (!taken.ok())
     return failure{taken.code, taken.why};
-  if (!taken.value.txn().succeeded())
+  if (!taken.value().txn().succeeded())
     return std::nullopt;
   if (kv_lease::now() - sent_at > options_.ttl / 2)
     return failure{errc::overloaded, "the cluster took more than half of the TTL to respond"};
-  token_ = taken.value.revision();
+  token_ = taken.value().revision();
   state_->confirmed_at = sent_at;
   lease_ = std::move(lease);
   return std::nullopt;
@@ -134,7 +142,7 @@ void kv_lock::check_key() {
     shared->reading = false;
     if (!found.ok())
       return;
-    const auto& entries = found.value.entries();
+    const auto& entries = found.value().entries();
     if (!entries.empty() && entries[0].create_revision() == token && entries[0].lease() == lease)
       shared->confirmed_at = sent_at;
     else

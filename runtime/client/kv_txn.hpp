@@ -5,6 +5,7 @@
 #include "runtime/machines/kv/kv.pb.h"
 #include "runtime/machines/kv/reading.hpp"
 
+#include <stdexcept>
 #include <string>
 
 namespace quorate {
@@ -56,8 +57,10 @@ public:
     txn_.add_success()->mutable_delete_range()->set_key(std::move(key));
     return *this;
   }
-  /// All keys that begin so; 100,000 at the most.
+  /// All keys that begin so; a million at the most. Throws std::invalid_argument if the prefix is empty.
   kv_txn& erase_all(const std::string& prefix) {
+    if (prefix.empty())
+      throw std::invalid_argument{"kv_txn::erase_all needs a prefix that is not empty"};
     auto& range = *txn_.add_success()->mutable_delete_range();
     kvs::key_range::under(prefix).name(range);
     return *this;

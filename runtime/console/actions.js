@@ -11,8 +11,11 @@ export const onDialog = show => (open = show);
 export const openDialog = dialog => open(dialog);
 
 const put = (path, body) => ask(path, {method: "PUT", body});
-const remove = path => ask(path, {method: "DELETE"});
+const remove = path => ask(path, {method: "DELETE", timeout: 25_000});
 const named = encodeURIComponent;
+/** Fails if somebody has removed the user meanwhile. A revocation waits up to 10 s for a node that is down. */
+const changeUser = (name, body) =>
+  ask(`/access/users/${named(name)}`, {method: "PUT", headers: {"If-Match": "*"}, body, timeout: 25_000});
 
 /**
  * \param run hears what the form has, and returns a sentence about what has been done
@@ -185,9 +188,10 @@ export const actions = {
       `,
       async run(form) {
         const password = form.get("password");
-        await put(`/access/users/${named(form.get("name"))}`, {
-          roles: form.getAll("role"),
-          ...(password && {password}),
+        await ask(`/access/users/${named(form.get("name"))}`, {
+          method: "PUT",
+          headers: {"If-None-Match": "*"},
+          body: {roles: form.getAll("role"), ...(password && {password})},
         });
         done();
         return `User ${form.get("name")} was created.`;
@@ -205,7 +209,7 @@ export const actions = {
       `,
       async run(form) {
         const old = confirm && {old_password: form.get("old")};
-        await put(`/access/users/${named(name)}`, {password: form.get("password"), ...old});
+        await changeUser(name, {password: form.get("password"), ...old});
         done();
         return `The password of ${name} was changed.`;
       },
@@ -220,7 +224,7 @@ export const actions = {
         ${disabled ? `${name} may log in again.` : `${name} will be denied access on every node. All sessions of ${name} are logged out.`}
       </p>`,
       async run() {
-        await put(`/access/users/${named(name)}`, {disabled: !disabled});
+        await changeUser(name, {disabled: !disabled});
         done();
         return `${name} is ${disabled ? "enabled" : "disabled"}.`;
       },

@@ -5,7 +5,7 @@
 import {html} from "./preact-htm.js";
 import {encode, keyText} from "./bytes.js";
 import {Failed, Field, Select, Tick} from "./controls.js";
-import {checkedJson} from "./exact_json.js";
+import {checkedJson, indented, parseExcept} from "./exact_json.js";
 import {cut} from "./format.js";
 import {ask} from "./node.js";
 
@@ -74,7 +74,8 @@ async function sendSignal(signal, waits = 0) {
   const {type, path, body, idempotencyKey} = signal;
   let answer;
   try {
-    answer = await ask(path, {method: "POST", body, headers: {"Idempotency-Key": idempotencyKey}});
+    const response = await ask(path, {method: "POST", body, raw: true, headers: {"Idempotency-Key": idempotencyKey}});
+    answer = parseExcept(await response.text(), ["response"]);
   } catch (error) {
     const {status, message} = /** @type {Error & {status: number}} */ (error);
     if (status !== 412) throw error;
@@ -94,7 +95,7 @@ async function sendSignal(signal, waits = 0) {
         <${Field} label="Idempotency-Key" class="code" readonly value=${idempotencyKey} />`,
       run: () => sendSignal(signal, waits + 1),
     };
-  const response = JSON.stringify(answer.response, null, 2) ?? answer.response_base64;
+  const response = answer.response === undefined ? answer.response_base64 : indented(answer.response);
   if (response === undefined) return `The run ${cut(keyText(keyOf(answer)), 60)} has the signal.`;
   return {title: `The response to ${type}`, children: html`<pre tabindex="0">${response}</pre>`};
 }

@@ -318,6 +318,9 @@ void edge::on(node_id from, const outcomes& msg, out& o) {
       }
       const auto kept = w.only_at(self_);
       reply(replies, w.id, kept ? result.code : errc::unknown_outcome, kept ? result.body : nobody_knows);
+    } else if (result.code == errc::out_of_order) {
+      // The session has recorded this, so no copy is executed.
+      writes_.queue_again(w);
     } else if (result.code != errc::session_expired) {
       reply(replies, w.id, result.code, result.body);
       replies.list.back().shown = result.shown;

@@ -11,9 +11,16 @@ namespace {
 
 constexpr int answer_patience = 4;  // times the patience with a node, while it sends something long
 
+command as_sent(const pending_write& w) {
+  auto sent = w.what;
+  sent.done_below |= w.is_chained ? chained_bit : 0;
+  return sent;
+}
+
 }  // namespace
 
 void pending_writes::queue(pending_write w) {
+  w.arrival = ++arrivals_;
   bytes_ += w.what.body.size();
   queue_.push_back(std::move(w));
 }
@@ -32,10 +39,12 @@ void pending_writes::queue_again(const pending_write& w) {
   again.id = w.id;
   again.deadline = w.deadline;
   again.line = w.line;
+  again.arrival = w.arrival;
   again.what = w.what;
   // In front of those that came behind it on its line.
-  const auto behind = std::ranges::find_if(
-      queue_, [&](const pending_write& other) { return w.line != 0 && other.line == w.line; });
+  const auto behind = std::ranges::find_if(queue_, [&](const pending_write& other) {
+    return w.line != 0 && other.line == w.line && other.arrival > w.arrival;
+  });
   bytes_ += again.what.body.size();
   queue_.insert(behind, std::move(again));
 }
@@ -46,14 +55,19 @@ std::vector<command> pending_writes::submit(time_point now, std::vector<command>
   // Writes that wait for their lines may be many, and stay.
   batch.reserve(lines_.empty() ? queue_.size() : 0);
   std::vector<pending_write> later;  // behind another one of their lines
+  std::uint64_t last_line = 0;       // of the write that has just got its number
   for (; !queue_.empty() && numbered_.has_room(); queue_.pop_front()) {
     auto& next = queue_.front();
-    if (next.line != 0 && !lines_.insert(next.line).second) {
+    next.is_chained = next.line != 0 && next.line == last_line;
+    if (next.line != 0 && !next.is_chained && lines_.contains(next.line)) {
       later.push_back(std::move(next));
       continue;
     }
+    last_line = next.line;
+    if (next.line != 0)
+      ++lines_[next.line];
     auto& w = numbered_.add(std::move(next));
-    batch.push_back(w.what);
+    batch.push_back(as_sent(w));
     leave(w, now);
   }
   queue_.insert(queue_.begin(), std::make_move_iterator(later.begin()), std::make_move_iterator(later.end()));
@@ -65,7 +79,7 @@ std::map<std::vector<node_id>, std::vector<command>> pending_writes::resubmit(ti
   numbered_.each([&](pending_write& w) {
     if (w.now != pending_write::state::waiting)
       return;
-    by_others[w.others].push_back(w.what);
+    by_others[w.others].push_back(as_sent(w));
     leave(w, now);
   });
   return by_others;
@@ -147,7 +161,8 @@ bool pending_writes::on_its_way(pending_write& w, time_point now) const {
 
 void pending_writes::complete(pending_write& w, std::optional<node_id> by, time_point now) {
   bytes_ -= w.what.body.size();
-  lines_.erase(w.line);
+  if (w.line != 0 && --lines_.at(w.line) == 0)
+    lines_.erase(w.line);
   if (w.now == pending_write::state::handed) {
     auto& e = news_.of[w.at];
     if (by == w.at) {
@@ -168,9 +183,10 @@ void pending_writes::verify(const std::string& whose) const {
            whose + "a command without a number was handed over");
   }
   numbered_.verify(whose);
-  std::size_t lines = 0;
+  std::map<std::uint64_t, std::size_t> lines;
   numbered_.each([&](const pending_write& w) {
-    lines += w.line != 0 ? 1 : 0;
+    if (w.line != 0)
+      ++lines[w.line];
     const auto which = [&] { return whose + "command " + std::to_string(w.what.id.number.value); };
     bytes += w.what.body.size();
     if (w.now == pending_write::state::handed)
@@ -178,7 +194,7 @@ void pending_writes::verify(const std::string& whose) const {
              which() + " was handed to " + text(w.at) + ", which is not noted");
     ENSURE(!w.withdrawing || w.only_at(self_), which() + " is taken back, although a copy may be elsewhere");
   });
-  ENSURE(lines == lines_.size(), whose + "two commands of one line are under way");
+  ENSURE(lines == lines_, whose + "miscounts the commands of a line");
   ENSURE(bytes == bytes_,
          whose + "counts " + std::to_string(bytes_) + " bytes of commands, has " + std::to_string(bytes));
 }

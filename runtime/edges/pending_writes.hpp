@@ -11,7 +11,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -28,7 +27,9 @@ struct pending_write {
   token id;  ///< the gateway's
   command what;
   time_point deadline;
-  std::uint64_t line = 0;  ///< see client_request
+  std::uint64_t line = 0;     ///< see client_request
+  std::uint64_t arrival = 0;  ///< orders the writes of a line
+  bool is_chained = false;    ///< see `chained_bit`
   state now = state::waiting;
   bool withdrawing = false;
   node_id at;
@@ -46,7 +47,8 @@ struct pending_write {
 };
 
 /// Commands that wait for a number of the edge's session, those that have one, and the balancer's account of them.
-/// Invariant: a command without a number was never handed to anybody.
+/// Invariants: a command without a number was never handed to anybody. The numbered writes of a line have got their numbers in a row,
+/// and all but the first are chained.
 class pending_writes {
 public:
   using session = session_window<pending_write>;
@@ -121,10 +123,11 @@ private:
   node_id self_;
   duration patience_;
   std::shared_ptr<const link_account> account_;
-  std::deque<pending_write> queue_;  ///< without a number, in order
-  session numbered_;                 ///< not all of them have been handed over
-  std::size_t bytes_ = 0;            ///< of all their bodies
-  std::set<std::uint64_t> lines_;    ///< of which one has a number
+  std::deque<pending_write> queue_;             ///< without a number, in order
+  session numbered_;                            ///< not all of them have been handed over
+  std::size_t bytes_ = 0;                       ///< of all their bodies
+  std::map<std::uint64_t, std::size_t> lines_;  ///< how many writes of each have a number
+  std::uint64_t arrivals_ = 0;
   bool direct_ = true;
   feedback news_;
 };

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <ranges>
 #include <string>
 #include <string_view>
 
@@ -13,7 +14,11 @@ struct trace_context {
   std::string trace;   ///< 32 hexadecimal digits
   std::string parent;  ///< 16: the caller's span
   bool sampled = false;
+  bool is_random = false;  ///< the flag which says that the trace's ID is
+  std::string state = {};  ///< tracestate
 };
+
+inline constexpr std::size_t tracestate_bytes_max = 512;
 
 /// What the field traceparent says; nothing where it is malformed, which counts as if it were not there.
 [[nodiscard]] inline std::optional<trace_context> read_traceparent(std::string_view field) {
@@ -34,7 +39,36 @@ struct trace_context {
       !is_hexadecimal(flags) || is_zero(trace) || is_zero(parent))
     return std::nullopt;
   const auto last = flags[1] <= '9' ? flags[1] - '0' : flags[1] - 'a' + 10;
-  return trace_context{std::string{trace}, std::string{parent}, (last & 1) != 0};
+  return trace_context{std::string{trace}, std::string{parent}, (last & 1) != 0, (last & 2) != 0};
+}
+
+/// Returns the entries of a tracestate that fit into `tracestate_bytes_max`: long ones go first, then the last ones. Returns none if it is
+/// not printable ASCII.
+[[nodiscard]] inline std::string limited_tracestate(std::string_view field) {
+  constexpr std::size_t long_entry_bytes = 128;
+  std::string state;
+  for (const auto part : std::views::split(field, ',')) {
+    std::string_view entry{part};
+    entry.remove_prefix(std::min(entry.find_first_not_of(" \t"), entry.size()));
+    entry = entry.substr(0, entry.find_last_not_of(" \t") + 1);
+    if (std::ranges::any_of(entry, [](char c) { return c < ' ' || c > '~'; }))
+      return {};
+    if (entry.empty() || (field.size() > tracestate_bytes_max && entry.size() > long_entry_bytes))
+      continue;
+    if (state.size() + (state.empty() ? 0 : 1) + entry.size() > tracestate_bytes_max)
+      break;
+    state.append(state.empty() ? "" : ",").append(entry);
+  }
+  return state;
+}
+
+/// Reads both headers. A tracestate counts only with a valid traceparent.
+[[nodiscard]] inline std::optional<trace_context> read_trace_context(std::string_view traceparent,
+                                                                     std::string_view tracestate) {
+  auto context = read_traceparent(traceparent);
+  if (context)
+    context->state = limited_tracestate(tracestate);
+  return context;
 }
 
 }  // namespace quorate

@@ -5,6 +5,7 @@
 #include "runtime/framework/effects/singleton_leases.hpp"
 #include "runtime/framework/host/actor_host.hpp"
 #include "runtime/framework/replicated/actor_request.hpp"
+#include "runtime/framework/replicated/trace_link.hpp"
 #include "runtime/machines/append_log.hpp"
 #include "runtime/machines/kv/key_value.hpp"
 #include "runtime/machines/sequenced_services.hpp"
@@ -28,10 +29,13 @@ public:
            (command.kind != command_kind::node || !is_lease_request(command.body));
   }
 
-  [[nodiscard]] std::optional<std::string> without_trace(const command_view& command) const override {
-    if (command.kind != command_kind::machine || !has_trace(command.body))
+  [[nodiscard]] std::optional<std::string> without_trace(const command_view& command,
+                                                         std::uint32_t level) const override {
+    const auto link = command.kind == command_kind::machine ? trace_in(command.body) : std::string_view{};
+    const auto kept = level >= envelope_options_level ? trace_link::basic_part(link) : std::string_view{};
+    if (kept == link)
       return std::nullopt;
-    return std::string{with_trace(payload{std::string{command.body}}, {}).view()};
+    return std::string{with_trace(payload{std::string{command.body}}, kept).view()};
   }
 
   [[nodiscard]] feature_set features() const override { return host_.features(); }

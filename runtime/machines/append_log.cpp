@@ -49,8 +49,17 @@ std::optional<std::uint64_t> first_of(std::string_view key) {
 
 /// The entries of one batch: their count, where each one ends, then each one's key length, key and value.
 /// With the ends in front, a reader gets to any entry without walking over those before it.
+/// A *gap* stands for the indices that a restore has skipped: `gap_mark` in place of the count, and the next entry's index.
 class record {
 public:
+  static constexpr std::uint32_t gap_mark = UINT32_MAX;
+
+  [[nodiscard]] static std::string encode_gap(std::uint64_t end) {
+    std::string out;
+    put_little(out, gap_mark, end);
+    return out;
+  }
+
   /// \pre entries is not empty.
   [[nodiscard]] static std::string encode(std::span<const command_view* const> entries) {
     std::size_t bytes = 4;
@@ -75,6 +84,8 @@ public:
   record(std::uint64_t first, std::string_view bytes) : first_(first) {
     byte_reader in{bytes};
     const std::size_t count = in.little<std::uint32_t>();
+    if (count == gap_mark)
+      gap_end_ = in.little<std::uint64_t>();
     if (count > in.left() / 4)
       return;
     ends_ = in.take(4 * count);
@@ -83,9 +94,10 @@ public:
   }
 
   [[nodiscard]] std::uint64_t first() const { return first_; }
-  [[nodiscard]] std::uint64_t end() const { return first_ + count_; }
+  [[nodiscard]] std::uint64_t end() const { return is_gap() ? gap_end_ : first_ + count_; }
+  [[nodiscard]] bool is_gap() const { return gap_end_ > first_; }
 
-  /// \pre first() <= index < end(). Nothing where the record is damaged.
+  /// \pre first() <= index < end(), and it is no gap. Nothing where the record is damaged.
   [[nodiscard]] std::optional<log_entry> at(std::uint64_t index) const {
     const auto place = static_cast<std::size_t>(index - first_);
     const auto begin = place == 0 ? 0 : end_of(place - 1);
@@ -132,9 +144,15 @@ private:
 
   std::uint64_t first_;
   std::uint64_t count_ = 0;
+  std::uint64_t gap_end_ = 0;
   std::string_view ends_;
   std::string_view entries_;
 };
+
+std::string why_lost(std::uint64_t gap) {
+  return "The cluster was restored or recovered, and has lost the entries from " + std::to_string(gap) +
+         " on that this reader has had. Continue at " + std::to_string(gap) + ".";
+}
 
 /// Gathers one page while the records are walked over.
 class page_search {
@@ -147,6 +165,11 @@ public:
     if (r.first() > next_ || r.end() <= next_) {
       damaged_ = true;
       return false;
+    }
+    if (r.is_gap()) {
+      is_lost_ = next_ > std::max(r.first(), first_);
+      next_ = is_lost_ ? r.first() : r.end();
+      return !is_lost_ && next_ < end_;
     }
     while (next_ < r.end() && next_ < end_) {
       const auto entry = r.at(next_);
@@ -162,7 +185,7 @@ public:
       }
       ++next_;
       scanned_bytes_ += entry->key.size() + entry->value.size();
-      if (page_.entries() == wanted_.limit || next_ - wanted_.from == limits::log_scan_entries_max ||
+      if (page_.entries() == wanted_.limit || ++scanned_entries_ == limits::log_scan_entries_max ||
           scanned_bytes_ >= limits::log_scan_bytes_max)
         return false;
     }
@@ -185,6 +208,8 @@ public:
   void damaged() { damaged_ = true; }
 
   [[nodiscard]] machine_answer finish() && {
+    if (is_lost_)
+      return {errc::compacted, why_lost(next_)};
     if (damaged_)
       return {errc::corrupt,
               "The log's entry " + std::to_string(next_) + " is missing or damaged in the store."};
@@ -205,6 +230,8 @@ private:
   std::uint64_t next_;
   std::uint64_t end_;
   std::size_t scanned_bytes_ = 0;
+  std::uint64_t scanned_entries_ = 0;
+  bool is_lost_ = false;  ///< the page begins within the gap at `next_`
   bool damaged_ = false;
 };
 
@@ -329,6 +356,17 @@ void append_log::apply(log_index /*index*/, std::span<const command_view> comman
     state.erase_range(record_key(0), std::move(holds->first));
 }
 
+void divisible_log::skip_past(machine_state& state, std::uint64_t floor) const {
+  constexpr std::uint64_t lost_entries_max = 1'000'000'000;
+  const auto ends = ends_of(state);
+  // A new keyspace comes here too.
+  if (state.level() < log_gaps_level || !ends || (shards_ != 0 && ends->count == 0))
+    return;
+  const auto next = floor > ends->count ? floor : ends->count + lost_entries_max;
+  state.put(record_key(ends->count), record::encode_gap(next));
+  state.put(std::string{count_key}, encode_index(next));
+}
+
 status divisible_log::check_split(const store_view& state) const {
   return ends_of(state) ? status{} : failure{errc::corrupt, "the count of its log is damaged"};
 }
@@ -384,11 +422,22 @@ std::optional<event_window> append_log::retained_events(service_id /*service*/,
 
 std::vector<log_entry> entries_in(std::uint64_t first, std::string_view bytes) {
   const record r{first, bytes};
+  if (r.is_gap())
+    return {{r.end() - 1, {}, {}}};
   std::vector<log_entry> out;
   for (auto index = first; index < r.end(); ++index)
     if (const auto entry = r.at(index))
       out.push_back(*entry);
   return out;
+}
+
+status check_log_position(std::uint64_t first, std::string_view bytes, std::uint64_t next) {
+  if (first > next)
+    return failure{errc::compacted, "The log begins at entry " + std::to_string(first) +
+                                        "; earlier entries were trimmed before this stream delivered them."};
+  if (const record r{first, bytes}; r.is_gap() && first < next && next < r.end())
+    return failure{errc::compacted, why_lost(first)};
+  return std::nullopt;
 }
 
 machine_answer append_log::query(std::string_view request, const store_view& view) const {

@@ -8,7 +8,10 @@
 
 namespace quorate {
 
-/// A log of (key, value) entries, numbered 0, 1, 2, … without gaps.
+/// From this feature level on, indices jump at a restore or a forced recovery, so that none is given out twice.
+inline constexpr std::uint32_t log_gaps_level = 10;
+
+/// A log of (key, value) entries, numbered 0, 1, 2, ….
 /// A command appends one entry: its key is the command's, its value the command's body, which must not be
 /// empty. It answers the entry's index (runtime/machines/append_log_format.hpp). A query is a log_query, its answer a
 /// log_page. What was before an entry is forgotten when a command says so, see trim_key.
@@ -47,6 +50,7 @@ class divisible_log : public append_log, public shard_aware {
 public:
   void run_in_shard(std::uint32_t shards) override { shards_ = shards; }
   void set_shard(std::string_view /*keyspace*/, std::uint32_t shard) override { shard_ = shard; }
+  void skip_past(machine_state& state, std::uint64_t floor) const override;
   [[nodiscard]] status check_split(const store_view& state) const override;
   /// An entry follows its key. One without a key has the empty key, whose shard also takes new ones.
   void inherit(machine_state& state, std::uint32_t earlier_shards) const override;

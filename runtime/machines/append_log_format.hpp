@@ -3,6 +3,7 @@
 // edge.
 #pragma once
 
+#include "actors/errors.hpp"
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -72,8 +73,11 @@ private:
 };
 
 /// The entries in one of the log's event rows, pointing into it; those that are damaged are left out. An entry
-/// without a value is the placeholder of one that a split has given to another shard, and must not be delivered.
+/// without a value is the placeholder of one that a split has given to another shard, or of the indices that a restore has skipped, and
+/// must not be delivered.
 [[nodiscard]] std::vector<log_entry> entries_in(std::uint64_t first, std::string_view bytes);
+/// Fails with compacted if a follower that expects the entry `next` cannot go on with this row, after a trim or a restore.
+[[nodiscard]] status check_log_position(std::uint64_t first, std::string_view bytes, std::uint64_t next);
 
 /// The key of the command that forgets all entries before this one. It has no value, as no entry has; its answer is the index of the
 /// first entry that is kept.

@@ -26,7 +26,8 @@ namespace quorate {
 ///  7  a delete in parts keeps the keys that are written meanwhile
 ///  8  pools, singletons and fences; events that a consumer has set aside; splitting keyspaces
 ///  9  a split keeps the history, and each new shard erases the other shards' part of it
-inline constexpr std::uint32_t level_newest = 9;
+/// 10  idempotency keys last for a time; revocations reach what a credential has created; atomic deletes of any size
+inline constexpr std::uint32_t level_newest = 10;
 
 /// The record of the epoch with which a group begins, at `level_implied`. The caller sets the stored level.
 [[nodiscard]] wire::Epoch founding_epoch(const std::vector<member>& members, const std::string& protocol,

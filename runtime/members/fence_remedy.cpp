@@ -18,8 +18,9 @@ constexpr std::string_view remedy_for_old_copy =
 constexpr std::string_view remedy_for_later_history =
     "Start it on this directory with --join=HOST:PORT, the HTTP address of the recovered node; it returns "
     "with "
-    "its shard replicas once that cluster has feature level 6. If that recovery was a mistake, stop all "
-    "nodes and "
+    "its shard replicas once that cluster has feature level 6. If it has served with that very option, start "
+    "it once "
+    "without it first. If that recovery was a mistake, stop all nodes and "
     "use --force-new-epoch on the directory to continue from";
 
 constexpr std::string_view remedy_for_two_histories =

@@ -25,11 +25,6 @@ bool is_later_lineage(const wire::Lineage& one, const wire::Lineage& other) {
              std::tuple{other.begun_ms(), other.recoveries(), other.id()};
 }
 
-std::uint64_t lineage_id_for(std::string_view origin, std::uint64_t random) {
-  constexpr std::uint64_t random_bits = (std::uint64_t{1} << 40) - 1;
-  return (hash_bytes(random & random_bits, origin) & ~random_bits) | (random & random_bits);
-}
-
 bool has_origin(const wire::Lineage& lineage, std::string_view origin) {
   return lineage.recoveries() > 0 && lineage.id() == lineage_id_for(origin, lineage.id());
 }

@@ -24,6 +24,7 @@ void add_traced(const std::vector<traced_batch>& batches, wire::Heartbeat& msg) 
   for (const auto& one : batches) {
     auto& out = *msg.add_traced();
     out.set_trace(one.trace);
+    out.set_tracestate(one.tracestate);
     to_wire(one.batch, out.mutable_batch());
   }
 }
@@ -171,7 +172,7 @@ void membership::on(node_id from, const wire::Heartbeat& msg, out& o) {
     now.deaf_since = msg.boot() == before.boot && before.deaf_since ? before.deaf_since : o.now();
   for (const auto& one : msg.traced())
     if (heard_.size() < traced_max)
-      heard_.push_back({one.trace(), from_wire(one.batch()), from});
+      heard_.push_back({one.trace(), from_wire(one.batch()), from, one.tracestate()});
   const auto news = now.hears_majority != before.hears_majority || now.disk != before.disk ||
                     now.queue_delay != before.queue_delay;
   before = std::move(now);

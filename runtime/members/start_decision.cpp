@@ -21,6 +21,7 @@ struct surveyed_history {
   std::vector<std::string> addresses;   ///< that peer's comes first
   std::set<disk_id> voters_up;
   bool has_join_target = false;
+  bool has_invited = false;  ///< this node
 
   [[nodiscard]] const wire::Lineage& lineage() const { return newest->lineage; }
 
@@ -114,6 +115,7 @@ private:
       history.newest = &peer;
     history.addresses.insert(is_newest ? history.addresses.begin() : history.addresses.end(), peer.address);
     history.has_join_target = history.has_join_target || peer.is_join_target;
+    history.has_invited = history.has_invited || std::ranges::contains(peer.invited, self_.name);
     // A peer notices a failure late, so a node's own response counts for more.
     for (const auto& [name, disk] : peer.voters_up) {
       const auto own_word = std::ranges::find(peers_, name, &peer_report::name);
@@ -190,11 +192,7 @@ private:
   [[nodiscard]] bool was_asked_to_adopt(const surveyed_history& later) const {
     if (!flags_.force_once.empty() && !self_.force_is_spent && has_origin(later.lineage(), flags_.force_once))
       return true;
-    // A node that once joined through the recovered one is started with the same address again. But nobody has decided
-    // anything if the flag lists several nodes, or if the start or the restore has happened by itself.
-    const auto is_repeated_request = !flags_.join.contains(',') && !flags_.is_unattended &&
-                                     !has_origin(later.lineage(), automatic_restore);
-    return later.has_join_target && (!self_.join_is_spent || is_repeated_request);
+    return later.has_join_target && !self_.join_is_spent;
   }
 
   [[nodiscard]] std::optional<start_decision> by_other_histories() const {
@@ -247,6 +245,12 @@ private:
                   "; start this node on that disk, or on an empty directory and run quorate member replace",
               {},
               true};
+    // Not final, so that the node notices an invitation.
+    if (!flags_.automatic && self_.join_is_spent && !own_.has_invited)
+      return {action::run,
+              "--join: ignored: this node was removed after it had joined with this option. It returns "
+              "after quorate member add " +
+                  self_.name};
     // An old copy may have forgotten votes.
     return self_.fence == fence_kind::none ? start_decision{action::join, {}, own_.addresses}
                                            : start_decision{};

@@ -25,7 +25,6 @@ struct start_flags {
   std::string join = {};        ///< the value of --join
   std::string force_once = {};  ///< the value of --force-new-epoch-once
   bool forces_here = false;     ///< that value names this node, and the epoch of its directory
-  bool is_unattended = false;   ///< the node is running already, or has restarted by itself
 };
 
 /// What the node knows about itself.
@@ -64,6 +63,7 @@ struct peer_report {
   std::map<std::string, disk_id> voters_up = {};  ///< those that work as far as it can see, including itself
   /// It is opening its data or replaying its log, which needs no other node. It is `silent` or `stopped` meanwhile. Releases up to 0.4.0 do not say so.
   bool is_loading = false;
+  std::vector<std::string> invited = {};  ///< removed nodes that an administrator has just asked it to add
 };
 
 struct start_decision {

@@ -54,6 +54,8 @@ struct replica_stats {
   };
   std::vector<change_step> change_steps = {};           ///< `changes` for programs, in the same order
   std::shared_ptr<const program_status> programs = {};  ///< null until a member has announced its program
+  std::vector<std::string> invited = {};  ///< removed nodes that an administrator has just asked to add
+  std::uint64_t next_everywhere = 0;      ///< in group 0: every node has executed the batches below this
 };
 QUORATE_LOCAL_MESSAGE(replica_stats, node)
 

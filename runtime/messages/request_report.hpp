@@ -30,6 +30,7 @@ struct request_report {
   std::string parent;  ///< the caller's span, 16 of them
   bool slow = false;
   std::string call = {};  ///< the ID of the span above those of actors' handlers; empty: they are not traced
+  std::string tracestate = {};
 };
 
 /// A traced batch, for other nodes: they add what they have done for it.
@@ -37,6 +38,7 @@ struct traced_batch {
   std::string trace;  ///< as above
   batch_id batch;
   node_id from{};  ///< who has taken the request
+  std::string tracestate = {};
 };
 
 }  // namespace quorate

@@ -168,6 +168,12 @@ void add_recovery_status(nlohmann::ordered_json& page, const page_facts& facts,
     page["new_disks"] = replica.new_disks;
   if (!facts.scale_down_blocked.empty())
     page["scale_down_blocked"] = facts.scale_down_blocked;
+  if (!replica.invited.empty())
+    page["invited"] = replica.invited;
+  if (const auto& next = facts.next_level; next.level != 0 && next.wait_s)
+    page["next_level"] = {{"level", next.level}, {"in_s", *next.wait_s}};
+  else if (next.level != 0)
+    page["next_level"] = {{"level", next.level}, {"held_by", next.obstacle}};
   if (replica.backup_ms == 0)
     return;
   const auto system_ms = static_cast<std::uint64_t>(std::chrono::system_clock::now().time_since_epoch() /

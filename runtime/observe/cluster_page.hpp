@@ -2,6 +2,7 @@
 // What GET /cluster and GET /healthz say.
 #pragma once
 
+#include "runtime/members/level_schedule.hpp"
 #include "runtime/messages/local_messages.hpp"
 #include "runtime/observe/damage_board.hpp"
 #include "runtime/observe/shard_board.hpp"
@@ -55,6 +56,7 @@ struct page_facts {
   std::optional<std::uint64_t> recovered_index = std::nullopt;  ///< of the last restore or forced recovery
   std::string version = {};
   std::string scale_down_blocked = {};  ///< why a lower cluster.nodes.count has not taken effect
+  level_schedule::outlook next_level = {};
   std::optional<history_facts> history = std::nullopt;
   std::size_t other_histories = 0;  ///< that the node has just met, without those that are fenced
   bool is_loading = false;          ///< the node has data and no fence, and its replica is replaying the log

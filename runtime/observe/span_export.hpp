@@ -14,7 +14,7 @@
 namespace quorate {
 
 /// A thread that sends spans in batches. A collector that hangs, fails or is not there holds up nobody: 4,096 spans wait at the most,
-/// and what comes on top is dropped and counted. The end does not wait for it either.
+/// and what comes on top is dropped and counted. The destructor waits up to a second for a last export.
 /// A batch is sent up to six times, with exponential backoff, after a connection failure or the status 429, 502, 503 or 504.
 class span_export {
 public:
@@ -29,7 +29,7 @@ public:
 
   void add(std::vector<span> spans);
   [[nodiscard]] std::uint64_t dropped() const;
-  /// Why the last attempt to send has failed; empty if it has not.
+  /// Why the last attempt to send has failed, in whole or in part; empty if it has not.
   [[nodiscard]] std::string fault() const;
 
 private:

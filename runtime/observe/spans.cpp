@@ -81,6 +81,8 @@ void append_span(std::string& out, const span& s) {
   out += s.attributes.empty() || s.attributes.front().first != status_code_key ? kind_internal : kind_server;
   append_string(out += R"(,"startTimeUnixNano":)", std::to_string(s.begin_ns));
   append_string(out += R"(,"endTimeUnixNano":)", std::to_string(s.end_ns));
+  if (!s.tracestate.empty())
+    append_string(out += R"(,"traceState":)", s.tracestate);
   if (!s.parent.empty())
     append_string(out += R"(,"parentSpanId":)", s.parent);
   if (!s.attributes.empty())
@@ -130,6 +132,8 @@ std::vector<span> spans_of(const request_report& r, const stage_times& stages, c
         {r.trace, span_id(own, node, name), own, std::string{name}, wall(at, ahead), wall(at + took, ahead)});
     at += took;
   }
+  for (auto& one : out)
+    one.tracestate = r.tracestate;
   return out;
 }
 
@@ -143,8 +147,14 @@ std::optional<span> vote_span(const traced_batch& what, const std::string& asked
   if (began == time_point{} || ended == time_point{})
     return std::nullopt;
   const auto parent = vote_parent_id(what.trace, asked, what.batch);
-  return span{what.trace,        span_id(parent, node, "vote"), parent, "vote", wall(began, ahead),
-              wall(ended, ahead)};
+  return span{what.trace,
+              span_id(parent, node, "vote"),
+              parent,
+              "vote",
+              wall(began, ahead),
+              wall(ended, ahead),
+              {},
+              what.tracestate};
 }
 
 std::string trace_text(const std::string& trace, const std::vector<span>& spans) {

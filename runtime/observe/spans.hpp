@@ -27,6 +27,7 @@ struct span {
   std::int64_t begin_ns = 0;
   std::int64_t end_ns = 0;
   std::vector<std::pair<std::string, std::string>> attributes = {};
+  std::string tracestate = {};
 };
 
 /// The stages of a request, in order, with how long each took: they add up to the time from its end to its answer.

@@ -182,7 +182,7 @@ std::function<bool(std::string&)> write_empty_snapshot(const wire::SnapshotHead&
 status restore_snapshot(const node_storage& storage, const std::string& cluster_name, const std::string& name,
                         const snapshot_source& read, const known_names& known, node_logger& log,
                         const std::function<status()>& before_commit, std::string_view origin,
-                        const snapshot_edit& edit) {
+                        const snapshot_edit& edit, bool may_lack_keyspaces) {
   const auto saved = storage.bootstrap();
   if (!saved || saved->phase() != wire::Hello::BLANK)
     return failure{errc::bad_config,
@@ -195,6 +195,12 @@ status restore_snapshot(const node_storage& storage, const std::string& cluster_
     head = arrived;
     if (auto wrong = check_cluster_head(head, cluster_name, name, known))
       return wrong;
+    if (!head.omitted_keyspaces().empty() && !may_lack_keyspaces)
+      return status{
+          failure{errc::bad_config,
+                  name + " lacks the data of the keyspaces " +
+                      listed(std::vector<std::string>{std::from_range, head.omitted_keyspaces()}) +
+                      "; restore a backup of quorate backup create, or add --yes to go on without them"}};
     // After a failure, a start without --restore must not bootstrap an empty cluster.
     return storage.journal->commit({{restore_mark(), name, std::nullopt, false}}, true);
   };

@@ -43,7 +43,7 @@ begin_backup(const node_storage& storage, std::string_view machine, wire::Snapsh
                                       const std::string& name, const snapshot_source& read,
                                       const known_names& known, node_logger& log,
                                       const std::function<status()>& before_commit, std::string_view origin,
-                                      const snapshot_edit& edit = {});
+                                      const snapshot_edit& edit = {}, bool may_lack_keyspaces = false);
 
 /// Erases the rows of a restore that did not finish, and frees their space. `check_restore_finished` still fails.
 /// This and the next function do nothing to a directory that belongs to a cluster.

@@ -11,4 +11,7 @@ namespace quorate {
 /// file descriptors.
 [[nodiscard]] http_options configured_http(const cluster_spec& spec, const node_spec& self);
 
+/// The names under which the node's HTTP and etcd ports may be called without credentials.
+[[nodiscard]] host_filter configured_hosts(const cluster_spec& spec);
+
 }  // namespace quorate

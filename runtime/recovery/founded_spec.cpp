@@ -79,9 +79,6 @@ std::string config_warning(const cluster_spec& spec, const wire::Founding& list,
   add_clause(line, protocol_differences(spec, record));
   if (spec.named.contains("machine") && spec.machine != list.machine())
     add_clause(line, differing("cluster.machine", quoted(list.machine()), quoted(spec.machine)));
-  if (spec.named.contains("access") && spec.users != list.users())
-    add_clause(line,
-               differing("cluster.access", list.users() ? "users" : "open", spec.users ? "users" : "open"));
   // Who has joined later need not be in anybody's spec, and spec and founding differ from then on.
   if (!joined)
     add_clause(line, node_differences(spec, list, record));

@@ -185,6 +185,9 @@ peer_report report_of_node(const member_to_ask& member, const std::string& name)
     report.lineage = lineage_of(welcome->founding());
     report.record = welcome->epoch();
     report.voters_up = voters_up_in(found.body);
+    for (const auto& invited : found.body.value("invited", json::array()))
+      if (invited.is_string())
+        report.invited.push_back(invited.get<std::string>());
   } else {
     report.what = peer_report::finding::stopped;
   }

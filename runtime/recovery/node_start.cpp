@@ -219,7 +219,6 @@ private:
     if (!decision.is_final) {
       auto flags = flags_;
       flags.forces_here = false;
-      flags.is_unattended = true;
       outcome_.reconsider = [&storage = storage_, survey = survey_, flags](bool serves) {
         // In this order, because the node may complete its bootstrap during the survey.
         const auto peers = survey.of_all();

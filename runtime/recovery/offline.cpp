@@ -298,8 +298,11 @@ std::variant<data_summary, failure> summarize_data(const std::string& data_dir) 
     return summary;
   summary.epoch = node.log->newest().number();
   summary.index = node.log->stands_at().value;
-  for (const auto& m : node.log->newest().members())
+  for (const auto& m : node.log->newest().members()) {
     summary.members.push_back(m.name());
+    if (m.name() != summary.node)
+      summary.other_members.push_back(m.address());
+  }
   const auto& record = node.log->newest();
   summary.has_other_nodes = summary.members != std::vector{summary.node} || !record.observers().empty() ||
                             std::ranges::count(record.listings(), 0U, &wire::Listing::disk) > 0;

@@ -20,6 +20,7 @@ struct data_summary {
   std::vector<std::string> members = {};  ///< the voting members of the epoch
   std::string obstacle = {};     ///< why a forced recovery cannot use this directory; empty if it can
   bool has_other_nodes = false;  ///< also counts those without a vote, and those that have yet to start
+  std::vector<std::string> other_members = {};  ///< their peer addresses
 };
 
 /// Prints what the data directory holds: whose it is, the cluster's epoch, and up to where its log goes.

@@ -68,6 +68,10 @@ std::string_view to_string(change_desk::stage stage) {
 }
 
 void change_desk::look(const wire::Epoch& record) {
+  // An invitation admits a node once.
+  std::erase_if(invited_until_, [&](const auto& one) {
+    return member_named(record, one.first) != nullptr || observer_named(record, one.first) != nullptr;
+  });
   const auto* seat = seat_.disk == disk_id{} ? nullptr : find_disk(record, seat_.disk);
   const auto earlier_flags = std::exchange(described_, seat_).etcd_member;
   if (record.level() < shards_level) {
@@ -200,6 +204,20 @@ std::optional<change_status> change_desk::look_up(std::string_view id) const {
                          w->detail};
   const auto result = std::ranges::find(results_, id, &change_status::id);
   return result == results_.end() ? std::nullopt : std::optional{*result};
+}
+
+void change_desk::invite(const std::string& name, time_point now) {
+  std::erase_if(invited_until_, [&](const auto& one) { return one.second <= now; });
+  if (invited_until_.size() < limits::observers_max || invited_until_.contains(name))
+    invited_until_[name] = now + std::chrono::minutes{1};
+}
+
+std::vector<std::string> change_desk::invited(time_point now) const {
+  std::vector<std::string> names;
+  for (const auto& [name, until] : invited_until_)
+    if (now < until)
+      names.push_back(name);
+  return names;
 }
 
 void change_desk::report_under_way(replica_stats& out) const {
@@ -604,6 +622,9 @@ bool change_desk::move(wish& w, const surroundings& around, steps& out) {
   if (const auto repeated = std::exchange(w.repeated, false); w.at == stage::copying)
     return move_copying(w, repeated ? std::get_if<plan>(&decided) : nullptr, around, out);
   if (const auto* why = std::get_if<failure>(&decided)) {
+    if (why->code == errc::not_following && w.asked.what.what == cluster_wish::kind::add &&
+        !w.asked.what.automatic)
+      invite(w.asked.what.node.name, around.now);
     const auto refusal =
         why->code == errc::name_in_use ? refusals_.find(w.asked.what.node.name) : refusals_.end();
     reply(w, why->code,

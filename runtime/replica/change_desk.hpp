@@ -88,12 +88,15 @@ public:
   [[nodiscard]] std::vector<std::string> new_disks(const wire::Epoch& record, time_point now) const {
     return planner_.new_disks(record, now);
   }
+  /// The unknown nodes that an administrator has just tried to add. A removed node joins again only if it is among them.
+  [[nodiscard]] std::vector<std::string> invited(time_point now) const;
   /// Adds a sentence and the step of each change under way.
   void report_under_way(replica_stats& out) const;
   /// The change that was accepted under this ID, if it is running or among the latest results.
   [[nodiscard]] std::optional<change_status> look_up(std::string_view id) const;
 
 private:
+  void invite(const std::string& name, time_point now);
   struct wish {
     change_request asked;
     epoch_id from;  ///< the epoch in which it was asked
@@ -177,6 +180,7 @@ private:
   std::uint64_t accepted_ = 0;
   std::deque<change_status> results_;            ///< oldest first
   std::map<std::string, std::string> refusals_;  ///< by member: why its automatic replacement has last failed
+  std::map<std::string, time_point> invited_until_;
 };
 
 [[nodiscard]] std::string_view to_string(change_desk::stage stage);

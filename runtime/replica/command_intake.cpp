@@ -86,6 +86,12 @@ void command_intake::expect(waiters::waiter who, const replica_view& group, prop
                             std::vector<outcome>& known) {
   if (settle_on_arrival(who.what, group, known))
     return;
+  // A copy of a command that waits may still be executed.
+  if (group.is_disputed && who.what.kind == command_kind::machine && !waiting_.contains(who.what.id)) {
+    known.push_back({who.what.id, errc::state_differs, payload{std::string{why_disputed}}});
+    known.back().only_for = who.external ? who.what.who.name : "";
+    return;
+  }
   if (const auto& c = fresh.commands.emplace_back(who.what); !waiting_.add(c.id, std::move(who)))
     fresh.commands.pop_back();
 }

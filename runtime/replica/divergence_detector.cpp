@@ -76,17 +76,17 @@ divergence_detector::verdict divergence_detector::judge(const std::vector<member
           by_chain.differs || by_chain.nobody_can_know};
 }
 
-void divergence_detector::track_dispute(std::optional<log_index> at, const std::vector<member>& members,
+bool divergence_detector::track_dispute(std::optional<log_index> at, const std::vector<member>& members,
                                         effects& o) {
   if (!at) {
     disputed_since_.reset();
     dispute_logged_ = false;
-    return;
+    return false;
   }
   if (!disputed_since_)
     disputed_since_ = o.now();
   if (dispute_logged_ || o.now() - *disputed_since_ < dispute_logged_after)
-    return;
+    return dispute_logged_;
   dispute_logged_ = true;
   std::string names;
   for (const auto node : differing())
@@ -94,7 +94,8 @@ void divergence_detector::track_dispute(std::optional<log_index> at, const std::
   o.note(severity::error,
          "the members' states differ at index " + std::to_string(at->value) +
              (names.empty() ? "" : " (this node differs from " + names + ")") +
-             ", and no majority agrees: the correct state is unknown, so all members keep serving");
+             ", and no majority agrees: the correct state is unknown, so the group serves only local reads");
+  return true;
 }
 
 std::set<node_id> divergence_detector::differing() const {

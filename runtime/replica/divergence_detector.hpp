@@ -44,8 +44,9 @@ public:
   };
   /// Evaluates both kinds of hashes, and logs each diverged peer once. `members` supplies the names.
   [[nodiscard]] verdict judge(const std::vector<member>& members, effects& o);
-  /// Takes each verdict's `disputed`, and logs a dispute once it has lasted two seconds.
-  void track_dispute(std::optional<log_index> at, const std::vector<member>& members, effects& o);
+  /// Takes each verdict's `disputed`, and logs a dispute once it has lasted two seconds. Returns whether it has.
+  [[nodiscard]] bool track_dispute(std::optional<log_index> at, const std::vector<member>& members,
+                                   effects& o);
   /// Where the local chain differs from a majority's. Logs nothing.
   [[nodiscard]] std::optional<log_index> judge_chain() { return chains_.judge().differs; }
 

@@ -76,6 +76,11 @@ bool is_effect_row(std::string_view key) {
   return std::ranges::any_of(tables, [&](const std::string& table) { return key.starts_with(table); });
 }
 
+/// Releases up to feature level 9 show `skip_past` the rules of that level, whichever the group has.
+std::uint32_t level_for_skipping(const wire::Epoch& record) {
+  return std::max<std::uint32_t>(record.level(), 9);
+}
+
 }  // namespace
 
 std::string encode(const applied_point& point) {
@@ -141,7 +146,7 @@ status executor::begin_numbers() {
   store_batch writes;
   writes.put(std::string{store_keys::epoch}, record_.SerializeAsString());
   const machine_view below{store_};
-  batch_state state{&below};
+  batch_state state{&below, level_for_skipping(record_)};
   machine_.skip_past(state, record_.numbers_from());
   state.keep(writes, store_keys::machine);
   return store_.write(writes, point_.next);
@@ -155,7 +160,7 @@ status executor::force(const wire::Epoch& record) {
   if (programs_)
     writes.erase(std::string{store_keys::programs});
   const machine_view below{store_};
-  batch_state state{&below};
+  batch_state state{&below, level_for_skipping(record)};
   if (record.level() >= 4)
     machine_.skip_past(state, record.numbers_from());
   else
@@ -364,7 +369,7 @@ outcome executor::change_access(const command_view& c, log_index index, std::siz
 
 outcome executor::change_access_once(const command_view& c, log_index index, std::size_t position,
                                      store_batch& writes) {
-  const auto identity = identity_of_change(c.body);
+  const auto identity = identity_of_change(c.body, record_.level());
   if (!identity || (access_->judged() && !access_->still(c.who)))
     return change_access(c, index, position, writes);
   auto stable = c;
@@ -373,6 +378,10 @@ outcome executor::change_access_once(const command_view& c, log_index index, std
   // Before authorization, which the first execution may have changed: a deleted token has no owner any more.
   if (const auto known = once_.find(store_, c.idempotency))
     return known->again(c, idempotency_table::hash_of(stable));
+  // A full table must not stand in the way of a revocation.
+  if (auto refusal = once_.refuse_new(store_, c);
+      refusal && (refusal->code != errc::overloaded || (access_->judged() && !access_->is_admin(c.who))))
+    return std::move(*refusal);
   auto result = change_access(c, index, position, writes);
   if (result.code == errc::forbidden)
     return result;
@@ -380,7 +389,7 @@ outcome executor::change_access_once(const command_view& c, log_index index, std
                                   {result.code, std::string{result.body.view()}, false}};
   if (result.code == errc::ok && !identity->repeat_error.empty())
     first.first = {errc::idempotency_mismatch, identity->repeat_error, false};
-  once_.add(c.idempotency, std::move(first), store_, writes);
+  once_.add(c.idempotency, std::move(first), record_.level(), store_, writes);
   return result;
 }
 
@@ -445,6 +454,7 @@ std::vector<outcome> executor::apply(std::string_view body, epoch_id epoch, curs
     if (const auto& who = (*commands)[i].who; who.direct && !who.name.empty())
       batch.results[i].only_for = who.name;
   sessions_.save(index, writes);
+  once_.save(store_, writes);
   save_cut(batch);
   end_record(batch);
   if (!has_split_step && (index == log_index{0} || record_version_ != record_version_before)) {
@@ -481,6 +491,8 @@ void executor::take_command(open_batch& batch, std::size_t position) {
     result = take_cut_command(c, batch.index);
   else if (c.kind == command_kind::program)
     programs_ = after_program_command(programs_, c.body, record_);
+  else if (c.kind == command_kind::key_expiry)
+    take_expiry_step(c);
   else if (c.kind == command_kind::node && record_.ended())
     result = refusal_after_end(c.id, record_);
   else if (c.kind == command_kind::node)
@@ -492,6 +504,12 @@ void executor::take_command(open_batch& batch, std::size_t position) {
     result.code = errc::session_expired;
   else
     take_session_command(batch, position);
+}
+
+void executor::take_expiry_step(const command_view& c) {
+  // The children of a split copy the keys at any time after its seal.
+  if (record_.level() >= timed_keys_level && !record_.ended())
+    once_.take_step(c.body);
 }
 
 outcome executor::open_session(const command_view& c, log_index index, std::size_t position) {
@@ -551,7 +569,7 @@ std::optional<outcome> executor::take_access_command(open_batch& batch, std::siz
   const auto& c = batch.commands[position];
   if (record_.level() < strict_access_level || c.idempotency.empty())
     return change_access(c, batch.index, position, batch.writes);
-  if (!batch.keys.contains(c.idempotency))
+  if (!batch.keys.contains(idempotency_table::without_mark(c.idempotency)))
     return change_access_once(c, batch.index, position, batch.writes);
   batch.again.push_back(position);
   return std::nullopt;
@@ -559,6 +577,8 @@ std::optional<outcome> executor::take_access_command(open_batch& batch, std::siz
 
 std::optional<outcome> executor::take_machine_command(open_batch& batch, std::size_t position) {
   const auto& c = batch.commands[position];
+  if ((c.done_below & chained_bit) != 0 && !sessions_.has_predecessor(c.id))
+    return outcome{c.id, errc::out_of_order, {}};
   // Remembered like any other outcome: a repeat is told the same, whatever has changed since.
   const auto is_admin = access_->judged() && access_->is_admin(c.who);
   const auto is_judged = access_->judged() && !is_admin;
@@ -567,7 +587,7 @@ std::optional<outcome> executor::take_machine_command(open_batch& batch, std::si
   if (!c.idempotency.empty()) {
     if (const auto known = once_.find(store_, c.idempotency))
       return known->again(c, retry_hash(c));
-    if (batch.keys.contains(c.idempotency)) {
+    if (batch.keys.contains(idempotency_table::without_mark(c.idempotency))) {
       batch.again.push_back(position);
       return std::nullopt;
     }
@@ -577,8 +597,11 @@ std::optional<outcome> executor::take_machine_command(open_batch& batch, std::si
   if (is_judged && record_.level() >= strict_access_level)
     if (auto why = deny(batch, position, true))
       return outcome{c.id, errc::forbidden, payload{std::move(*why)}};
-  if (!c.idempotency.empty())
-    batch.keys.insert(c.idempotency);
+  if (!c.idempotency.empty()) {
+    if (auto refusal = once_.refuse_new(store_, c))
+      return refusal;
+    batch.keys.insert(idempotency_table::without_mark(c.idempotency));
+  }
   batch.add_fresh(position);
   auto& who = batch.fresh.back().who;
   who.is_admin = is_admin || (is_shard_ && who.generation == admin_generation);
@@ -668,8 +691,8 @@ void executor::run_machine(open_batch& batch, bool awaited) {
     if (thrown && !(programs_ && answer.body.ends_with(failure_texts::suspended)))
       answer.body = thrown_earlier;
     if (!fresh[i].idempotency.empty() && is_final(fresh[i], answer.code, thrown))
-      once_.add(fresh[i].idempotency, {retry_hash(fresh[i]), {answer.code, answer.body, shown}}, store_,
-                batch.writes);
+      once_.add(fresh[i].idempotency, {retry_hash(fresh[i]), {answer.code, answer.body, shown}},
+                record_.level(), store_, batch.writes);
     sessions_.record(result.id, batch.index, {answer.code, std::move(answer.body), shown});
   }
   keep_machine_writes(batch);
@@ -677,7 +700,7 @@ void executor::run_machine(open_batch& batch, bool awaited) {
 
 std::uint64_t executor::retry_hash(command_view c) const {
   const auto body = record_.level() >= envelope_options_level
-                        ? machine_extensions::of(machine_).without_trace(c)
+                        ? machine_extensions::of(machine_).without_trace(c, 0)
                         : std::nullopt;
   if (body)
     c.body = *body;

@@ -43,8 +43,8 @@ class executor {
 public:
   /// `founding`: the group's first epoch, which is not in the store until something has been executed.
   executor(state_machine& machine, changing_state& state, const session_limits& clients = {},
-           wire::Epoch founding = {})
-      : machine_(machine), store_(state), sessions_(clients), record_(std::move(founding)),
+           wire::Epoch founding = {}, const idempotency_limits& keys = {})
+      : machine_(machine), store_(state), sessions_(clients), once_(keys), record_(std::move(founding)),
         access_(std::make_shared<access_rules>(record_.users())) {}
 
   /// Makes this the executor of a shard, which has no users and no shard map. It passes principals to the
@@ -97,6 +97,7 @@ public:
   /// Changes with every change of the record.
   [[nodiscard]] std::uint64_t record_version() const { return record_version_; }
   [[nodiscard]] const sessions& open_sessions() const { return sessions_; }
+  [[nodiscard]] const idempotency_table& idempotency_keys() const { return once_; }
   /// Who may do what. Another object with every change.
   [[nodiscard]] shared_rules access() const { return access_; }
   /// Never null. Another object after every change, and after `load` and `force`.
@@ -120,6 +121,7 @@ private:
   [[nodiscard]] outcome open_session(const command_view& c, log_index index, std::size_t position);
   [[nodiscard]] outcome take_cut_command(const command_view& c, log_index index);
   void save_cut(open_batch& batch);
+  void take_expiry_step(const command_view& c);
   void take_session_command(open_batch& batch, std::size_t position);
   /// These two return nothing if the outcome is known only after the machine has run.
   [[nodiscard]] std::optional<outcome> take_access_command(open_batch& batch, std::size_t position);

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/replica/hang_watch.hpp"
+#include "runtime/messages/handler_lines.hpp"
 
 #include "actors/fatal_storage_error.hpp"
 #include "actors/handler_guard.hpp"
@@ -44,8 +45,8 @@ void hang_watch::abort_queries(duration age_min, std::string_view cause) const {
   if (queries.empty())
     return;
   const auto& call = queries.front().call;
-  fatal_storage_error(describe_call(call.actor, call.message, call.key) + " " + std::string{cause} +
-                      "; start this node again, and the query is refused");
+  fatal_storage_error(describe_call(call.actor, call.message, {}) + " " + std::string{cause} +
+                      "; start this node again, and the query is refused" + key_note(call.key));
 }
 
 void hang_watch::abort_command(std::string_view cause) const {
@@ -53,9 +54,10 @@ void hang_watch::abort_command(std::string_view cause) const {
   const auto current = slow ? program_.crashes->running(group_) : std::nullopt;
   if (!slow || !current || !current->is(*slow) || !program_.crashes->mark_running(group_))
     return;
-  fatal_storage_error(describe_call(slow->actor, slow->message, slow->key) + " " + std::string{cause} +
+  fatal_storage_error(describe_call(slow->actor, slow->message, {}) + " " + std::string{cause} +
                       ", at index " + std::to_string(slow->index.value) + " of group " +
-                      std::to_string(group_.value) + "; start this node again, and the call is refused");
+                      std::to_string(group_.value) + "; start this node again, and the call is refused" +
+                      key_note(slow->key));
 }
 
 }  // namespace quorate

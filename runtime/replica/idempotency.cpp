@@ -3,6 +3,7 @@
 
 #include "actors/bytes.hpp"
 #include "actors/hash.hpp"
+#include "actors/idempotency_key.hpp"
 #include "runtime/state/store_keys.hpp"
 
 namespace quorate {
@@ -22,7 +23,20 @@ std::string encode(std::uint64_t number, const idempotency_table::record& r) {
   return out += r.first.body;
 }
 
+/// What a key takes in the store beside its text, which it has twice, and its response.
+constexpr std::size_t bytes_per_key = 48;
+
+/// See idempotency_key::time_of_automatic.
+std::optional<std::uint64_t> time_if_automatic(std::string_view key) {
+  const auto made_ms = idempotency_key::time_of_automatic(key.substr(key.find('\n') + 1));
+  return key.starts_with(idempotency_key::automatic_mark) ? made_ms.value_or(0) : made_ms;
+}
+
 }  // namespace
+
+std::string_view idempotency_table::without_mark(std::string_view key) {
+  return key.substr(key.starts_with(idempotency_key::automatic_mark) ? 1 : 0);
+}
 
 std::uint64_t idempotency_table::hash_of(const command_view& c) {
   return hash_bytes(hash_bytes(1, c.key), c.body);
@@ -42,11 +56,12 @@ status idempotency_table::load(const store_view& view) {
       view.last(store_keys::idempotent_order, store_keys::of(store_keys::idempotent_order, UINT64_MAX));
   if (last && last->first.starts_with(store_keys::idempotent_order))
     next_ = byte_reader{std::string_view{last->first}.substr(1)}.big<std::uint64_t>() + 1;
-  return std::nullopt;
+  return expiry_.load(view);
 }
 
 std::optional<idempotency_table::record> idempotency_table::find(const store_view& view,
                                                                  std::string_view key) const {
+  key = without_mark(key);
   if (const auto known = fresh_.find(key); known != fresh_.end())
     return known->second;
   const auto row = view.get(row_key(key));
@@ -62,21 +77,52 @@ std::optional<idempotency_table::record> idempotency_table::find(const store_vie
   return in.ok() ? std::optional{std::move(r)} : std::nullopt;
 }
 
-void idempotency_table::forget(std::uint64_t number, const store_view& view, store_batch& writes) {
-  const auto order = store_keys::of(store_keys::idempotent_order, number);
-  if (const auto key = view.get(order)) {
-    writes.erase(row_key(*key));
-    writes.erase(order);
-  }
+std::optional<outcome> idempotency_table::refuse_new(const store_view& view, const command_view& c) const {
+  const auto made_ms = time_if_automatic(c.idempotency);
+  if (made_ms && expiry_.may_have_forgotten(*made_ms))
+    return outcome{
+        c.id, errc::idempotency_expired,
+        payload{"This automatic idempotency key is older than the keys that the cluster remembers, so "
+                "this copy of the request was not executed."}};
+  if (made_ms || expiry_.has_room_for(c.idempotency.substr(0, c.idempotency.find('\n')), view))
+    return std::nullopt;
+  return outcome{
+      c.id, errc::overloaded,
+      payload{"The idempotency keys of the last 24 hours have reached their limit, so the command was "
+              "not executed. Retry when older keys have expired, or use more shards."}};
 }
 
-void idempotency_table::add(std::string_view key, record what, const store_view& view, store_batch& writes) {
+void idempotency_table::take_step(std::string_view bytes) {
+  if (const auto step = key_expiry::step::decode(bytes))
+    expiry_.take(*step);
+}
+
+void idempotency_table::add(std::string_view key, record what, std::uint32_t level, const store_view& view,
+                            store_batch& writes) {
+  const auto is_automatic = time_if_automatic(key).has_value();
+  key = without_mark(key);
+  if (level >= timed_keys_level) {
+    const auto bytes = bytes_per_key + 2 * key.size() + what.first.body.size();
+    expiry_.add({std::string{key}, static_cast<std::uint32_t>(bytes), is_automatic});
+    writes.put(row_key(key), encode(0, what));
+  } else {
+    add_counted(key, what, view, writes);
+  }
+  fresh_.insert_or_assign(std::string{key}, std::move(what));
+}
+
+void idempotency_table::add_counted(std::string_view key, const record& what, const store_view& view,
+                                    store_batch& writes) {
   const auto number = next_++;
-  if (number >= kept_)
-    forget(number - kept_, view, writes);
+  if (number >= kept_) {
+    const auto order = store_keys::of(store_keys::idempotent_order, number - kept_);
+    if (const auto oldest = view.get(order)) {
+      writes.erase(row_key(*oldest));
+      writes.erase(order);
+    }
+  }
   writes.put(row_key(key), encode(number, what));
   writes.put(store_keys::of(store_keys::idempotent_order, number), std::string{key});
-  fresh_.insert_or_assign(std::string{key}, std::move(what));
 }
 
 }  // namespace quorate

@@ -2,6 +2,7 @@
 #include "runtime/replica/program_notes.hpp"
 
 #include "actors/handler_guard.hpp"
+#include "runtime/messages/handler_lines.hpp"
 #include "runtime/replica/program_state.hpp"
 
 #include <algorithm>
@@ -12,17 +13,18 @@ void note_program_changes(const wire::ProgramState& before, const wire::ProgramS
   const auto note_new = [&o](const auto& earlier, const auto& now, std::string_view what) {
     for (const auto& call : now)
       if (std::ranges::none_of(earlier, [&](const auto& one) { return is_same_call(one, call); }))
-        o.note(severity::error, describe_call(call.actor(), call.message(), call.key()) + " at index " +
+        o.note(severity::error, describe_call(call.actor(), call.message(), {}) + " at index " +
                                     std::to_string(call.index()) + std::string{what} +
-                                    "; see quorate program status");
+                                    "; see quorate program status" + key_note(call.key()));
   };
   note_new(before.suspensions(), after.suspensions(), " has crashed or hung, and is suspended");
   note_new(before.disputes(), after.disputes(), " has had different results on different nodes");
   for (const auto& crash : after.crashes())
     if (const auto& call = crash.call(); !has_crashed_alone(before, node_id{crash.node()}))
-      o.note(severity::error, describe_call(call.actor(), call.message(), call.key()) + " at index " +
+      o.note(severity::error, describe_call(call.actor(), call.message(), {}) + " at index " +
                                   std::to_string(call.index()) +
-                                  " has crashed or hung on one member only; see quorate program status");
+                                  " has crashed or hung on one member only; see quorate program status" +
+                                  key_note(call.key()));
   if (after.program() != before.program())
     o.note(severity::info, "a majority runs another program, whose handlers compute the results from now on");
   if (programs_differ(after) != programs_differ(before))

@@ -262,6 +262,7 @@ void replica::upkeep(out& o) {
     return;
   log_.flush_when_due(*setup_.state, o.now());
   advance_repair(o);
+  expire_keys(o);
   if (!shard_)
     return;
   shard_->serve_store(group(), o.now());
@@ -301,8 +302,21 @@ wire::Applied replica::progress() const {
   if (shard_) {
     msg.set_working(shard_->sleep.working());
     msg.set_assigned(shard_->assigned().row->plan());
+  } else if (newest().observers_size() > 1 && is_member()) {
+    msg.set_next_everywhere(next_everywhere());
   }
   return msg;
+}
+
+std::uint64_t replica::next_everywhere() const {
+  auto lowest = next();
+  const auto count = [&](const wire::Member& node) {
+    if (const node_id id{node.id()}; id != setup_.self)
+      lowest = std::min(lowest, peers_.applied(id));
+  };
+  std::ranges::for_each(newest().members(), count);
+  std::ranges::for_each(newest().observers(), count, &wire::Observer::node);
+  return std::max(lowest.value, heard_everywhere_);
 }
 
 void replica::tell_progress(const std::vector<node_id>& to, wire::Applied msg, out& o) {
@@ -340,6 +354,7 @@ void replica::on(node_id from, const wire::Applied& msg, out& o) {
     divergence_.peer_repaired(from);
   peers_.heard(from, log_index{msg.next()}, log_index{msg.durable()}, msg.quarantined());
   peers_.busy(from, msg.busy());
+  heard_everywhere_ = std::max(heard_everywhere_, msg.next_everywhere());
   hear_of_epochs(from, msg, o);
   if (from == setup_.self)
     return;
@@ -393,11 +408,13 @@ void replica::publish_stats(out& o) {
   figures.state_hash = state_.point().state_hash;
   for (const auto n : others())
     figures.others[n] = peers_.applied(n).value;
+  figures.next_everywhere = shard_ ? 0 : next_everywhere();
   figures.epoch = roster_.record;
   figures.member = is_member();
   figures.closed = epochs_.closed_below().value;
   desk_.report_under_way(figures);
   figures.new_disks = desk_.new_disks(newest(), o.now());
+  figures.invited = desk_.invited(o.now());
   figures.backup_ms = cuts_.observed().saved().ms();
   figures.backup_bytes = cuts_.observed().saved().bytes();
   o.send_now(setup_.self, std::move(figures));

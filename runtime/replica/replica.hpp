@@ -12,6 +12,7 @@
 #include "runtime/replica/divergence_detector.hpp"
 #include "runtime/replica/executed_log.hpp"
 #include "runtime/replica/hash_schedule.hpp"
+#include "runtime/replica/key_expiry_pace.hpp"
 #include "runtime/replica/lag_meter.hpp"
 #include "runtime/replica/postponed_messages.hpp"
 #include "runtime/replica/progress_reporter.hpp"
@@ -115,7 +116,7 @@ private:
   friend struct testing::spoil<replica>;
 
   [[nodiscard]] replica_view group() const {
-    return {setup_, state_, epochs_, roster_, peers_, quarantine_, gate_};
+    return {setup_, state_, epochs_, roster_, peers_, quarantine_, gate_, is_disputed_};
   }
 
   // --- epochs
@@ -133,6 +134,8 @@ private:
   void hear_of_epochs(node_id from, const wire::Applied& msg, out& o);
   void serve_desk(out& o);
   [[nodiscard]] wire::Applied progress() const;
+  /// See replica_stats. A node without a vote hears from the members only, and relies on their word for the others.
+  [[nodiscard]] std::uint64_t next_everywhere() const;
   void tell_progress(const std::vector<node_id>& to, wire::Applied msg, out& o);
   /// Sends the progress with a question; see question_numbers. A peer also answers whether it could run `protocol`.
   void ask_peers(const std::vector<node_id>& to, std::uint64_t number, out& o,
@@ -159,6 +162,8 @@ private:
   /// While the shard sleeps: wakes it if a timer is due soon, and sets the alarm otherwise.
   void watch_timers(out& o);
 
+  /// Lets the idempotency keys age. \pre no batch is running
+  void expire_keys(out& o);
   /// Ends a hold that lasts too long, and proposes the waiting commands again once it has ended.
   void serve_hold(out& o);
 
@@ -259,7 +264,9 @@ private:
   state_watchers watchers_;
   cut_hold cuts_;
 
+  bool is_disputed_ = false;
   peer_progress peers_;
+  std::uint64_t heard_everywhere_ = 0;  ///< the highest Applied::next_everywhere
   progress_reporter reports_;
   lag_meter lag_{setup_.self, setup_.timings.applied_every};
   divergence_detector divergence_;
@@ -274,6 +281,7 @@ private:
   cluster_announcer announcer_;
   shared_view beliefs_;  ///< in group 0: the reconciler's newest view, for `desk_`
   resting_clocks resting_{setup_.self};
+  key_expiry_pace key_pace_;
   std::optional<shard_duties> shard_;
   std::shared_ptr<effects_driver> effects_;  ///< null unless the machine runs actors
   // These three are null unless the replica knows its program.

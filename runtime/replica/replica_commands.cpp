@@ -2,6 +2,7 @@
 // How a replica accepts commands, proposes them and withdraws them.
 #include "actors/machine_extensions.hpp"
 #include "runtime/framework/effects/effects_driver.hpp"
+#include "runtime/framework/replicated/trace_link.hpp"
 #include "runtime/replica/replica.hpp"
 #include "runtime/shards/pruning_machine.hpp"
 
@@ -33,10 +34,11 @@ void replica::propose_now(propose fresh, out& o) {
   for (auto& c : fresh.commands)
     c.time_ms = 0;  // a client may have sent one
   // A shard may reach a level later than the cluster, and a trace must not make a command fail.
-  if (effects_ && newest().level() < envelope_options_level)
+  if (effects_ && newest().level() < trace_link::whole_context_level)
     for (auto& c : fresh.commands)
-      if (auto body = machine_extensions::of(*setup_.machine)
-                          .without_trace({c.id, c.done_below, c.kind, c.key, c.body.view()}))
+      if (auto body =
+              machine_extensions::of(*setup_.machine)
+                  .without_trace({c.id, c.done_below, c.kind, c.key, c.body.view()}, newest().level()))
         c.body = payload{std::move(*body)};
   if (has_effects()) {
     update_clock(o);

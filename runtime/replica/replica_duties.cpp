@@ -117,6 +117,16 @@ void replica::serve_clocks(out& o) {
   open_barrier(o);
 }
 
+void replica::expire_keys(out& o) {
+  if (newest().level() < timed_keys_level || newest().ended() || !group().takes_commands())
+    return;
+  const auto turn = std::ranges::find(roster_.members, setup_.self, &member::id) - roster_.members.begin();
+  if (const auto step =
+          key_pace_.next_step(state_.idle().idempotency_keys(), next(), static_cast<std::size_t>(turn),
+                              o.node_now(), majority_clock::to_ms(o.wall_time())))
+    propose_own(command_kind::key_expiry, payload{step->encode()}, o);
+}
+
 bool replica::has_effects() const {
   return effects_ && newest().level() >= actor_effects_level;
 }

@@ -19,6 +19,9 @@ void replica::on(node_id, const queries& msg, out& o) {
   for (const auto& q : msg.list)
     if (!q.linearizable) {
       local.push_back(q);
+    } else if (is_disputed_ && !q.about_users && !q.about_keyspaces) {
+      o.send_now(setup_.self,
+                 query_results{{{q.id, errc::state_differs, payload{std::string{why_disputed}}}}});
     } else if (resting_.hold(q, group(), o)) {
       keep_awake(shard_sleep::work::shared, o);
       propose skips;

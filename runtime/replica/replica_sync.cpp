@@ -198,7 +198,9 @@ void replica::compare_states(out& o) {
                        o);
   }
   hashes_.set_disputed(found.disputed.has_value());
-  divergence_.track_dispute(found.disputed, roster_.members, o);
+  const auto has_lasted = divergence_.track_dispute(found.disputed, roster_.members, o);
+  // An inquiry into a handler's results may still find the winner.
+  is_disputed_ = has_lasted && (!has_programs() || !found.chains_differ || disputes_->is_undecided(o.now()));
 }
 
 void replica::enter_quarantine(log_index diverged, out& o) {

@@ -50,6 +50,9 @@ inline constexpr timer_tag expire_cuts{43};
 
 class confirmation_gate;
 
+inline constexpr std::string_view why_disputed = "the members' states differ, and no majority agrees; not "
+                                                 "executed. Start the missing members, or see quorate doctor";
+
 /// A part gets this for one call, and does not keep it.
 struct replica_view {
   const replica_setup& setup;
@@ -59,6 +62,8 @@ struct replica_view {
   const peer_progress& peers;
   const quorate::quarantine& quarantine;
   confirmation_gate* gate = nullptr;  ///< null unless the replica knows its program
+  bool is_disputed =
+      false;  ///< the members' states differ, and neither a majority nor a person has chosen one
 
   [[nodiscard]] node_id self() const { return setup.self; }
   [[nodiscard]] log_index next() const { return state.point().next; }

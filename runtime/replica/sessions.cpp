@@ -164,7 +164,7 @@ sessions::verdict sessions::check(const command_view& command, log_index index) 
   const auto number = command.id.number.value;
   s.used = index;
   touched_.insert(found->first);
-  raise_low(s, command.done_below);
+  raise_low(s, command.done_below & ~chained_bit);
   if (number >= s.low && number - s.low >= limits_.window)
     raise_low(s, number - limits_.window + 1);
   if (number < s.low)
@@ -211,6 +211,15 @@ const sessions::stored_outcome* sessions::find(const command_id& id) const {
     return nullptr;
   const auto* place = find(found->second, id.number.value);
   return place != nullptr && place->what == slot::state::done ? &place->result : nullptr;
+}
+
+bool sessions::has_predecessor(const command_id& id) const {
+  const auto found = open_.find(id.session);
+  if (found == open_.end() || id.number.value <= found->second.low)
+    return false;
+  const auto* before = find(found->second, id.number.value - 1);
+  return before != nullptr && before->what != slot::state::empty &&
+         (before->what == slot::state::running || before->result.code != errc::out_of_order);
 }
 
 bool sessions::is_open(const command_id& id) const {

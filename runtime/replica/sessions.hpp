@@ -62,7 +62,7 @@ public:
   session_id open(log_index index, std::size_t position, std::uint64_t from = 0, std::string owner = {});
   /// In whose sessions a command stands: those of edges are nobody's, and what is sent directly belongs into its sender's own.
   [[nodiscard]] static std::string owner_of(const principal_view& who) {
-    return who.direct ? std::string{"="}.append(who.name) : std::string{};
+    return who.direct ? "=" + owner_name(who) : std::string{};
   }
   /// Whether this session is there and belongs to somebody else: its numbers can be guessed.
   [[nodiscard]] bool is_others(session_id session, const principal_view& who) const;
@@ -74,6 +74,8 @@ public:
   [[nodiscard]] const stored_outcome* find(const command_id& id) const;
   /// True where the command was certainly not executed so far and still may be.
   [[nodiscard]] bool is_open(const command_id& id) const;
+  /// Whether the command before this one is known to have had its turn. See `chained_bit`.
+  [[nodiscard]] bool has_predecessor(const command_id& id) const;
 
   /// Adds what changed since the last call to the writes of the batch at `index`.
   void save(log_index index, store_batch& writes);

@@ -80,7 +80,7 @@ void external_admission::admit_commands(shard_step& step) {
       c.who.generation = unchecked_generation;
     // Each user has idempotency keys of their own, as over HTTP.
     if (!c.idempotency.empty())
-      c.idempotency.insert(0, c.who.name + (c.idempotency.starts_with('\n') ? "" : "\n"));
+      c.idempotency.insert(0, owner_name(step.who) + (c.idempotency.starts_with('\n') ? "" : "\n"));
     auto verdict = check_form(c);
     if (verdict.code == errc::ok && c.kind == command_kind::open_session) {
       verdict = admission_.authorize(c.who, {}, step.now);
@@ -90,6 +90,8 @@ void external_admission::admit_commands(shard_step& step) {
       if (admission_.marks_admin(c.who))
         c.who.generation = admin_generation;
       own.frees_space = step.disks_full && admission_.command_frees_space(step.keyspace.machine, view);
+      if (!verdict.suffix.empty())
+        c.body = payload{std::string{c.body.view()} + verdict.suffix};
     } else if (verdict.code == errc::ok) {
       verdict = missing_scope_verdict();
     }

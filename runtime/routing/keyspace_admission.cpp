@@ -9,6 +9,7 @@
 #include "runtime/framework/replicated/pool_interface.hpp"
 #include "runtime/framework/replicated/requested_message.hpp"
 #include "runtime/shards/shard_position.hpp"
+#include "runtime/shards/writable_ranges.hpp"
 
 namespace quorate {
 
@@ -140,7 +141,16 @@ routing_policy::verdict keyspace_admission::admit_command(const command_view& co
         further.push_back({access_verb::write, named.empty() ? service_id{0} : named.front().service});
       }
     }
-    return check(command.who, std::move(needs), std::move(further), to, now, requested_message(command.body));
+    std::string suffix;
+    if (const auto open = std::ranges::find(further, true, &access_need::wants_writable_ranges);
+        open != further.end())
+      suffix = writable_ranges::suffix_for(view_->rules->granted_ranges(
+          command.who, access_verb::write, granted_service(to.keyspace.machine, open->service),
+          to.keyspace.name));
+    auto result =
+        check(command.who, std::move(needs), std::move(further), to, now, requested_message(command.body));
+    result.suffix = std::move(suffix);
+    return result;
   });
 }
 

@@ -106,8 +106,6 @@ void routing_context::finish(routed_request& r, client_reply reply, bool routed)
     finish_part(r, std::move(reply));
     return;
   }
-  if (r.request.line != 0)
-    finished_lines.push_back(r.request.line);
   replies.push_back(std::move(reply));
 }
 

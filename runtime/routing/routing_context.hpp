@@ -110,7 +110,6 @@ struct routing_context {
   std::vector<std::string> stalls;
   std::set<std::string> stale;  ///< keyspaces
   // Work that the channels leave to the router.
-  std::vector<std::uint64_t> finished_lines;
   std::vector<routed_request> rerouted;
   std::vector<token> ended_streams;
   std::vector<routed_stream> rerouted_streams;

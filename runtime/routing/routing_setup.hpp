@@ -23,6 +23,7 @@ public:
     std::string why = {};
     bool look_again = false;  ///< the refusal may rest on outdated knowledge, so decide again after a lookup
     error_detail detail = {};
+    std::string suffix = {};  ///< to be appended to an admitted command; see writable_ranges
 
     /// `error` may have a detail.
     [[nodiscard]] static verdict refusing(errc code, const payload& error, bool look_again = false) {

@@ -281,21 +281,10 @@ bool shard_router::continue_requests(time_point now) {
     note_seal(r.request.shards.keyspace, r.ended);
     route(std::move(r), knowledge::cached, now);
   }
-  for (const auto number : std::exchange(context_.finished_lines, {})) {
-    auto& behind = lines_.at(number);
-    if (behind.empty()) {
-      lines_.erase(number);
-      continue;
-    }
-    auto next = std::move(behind.front());
-    behind.pop_front();
-    route(std::move(next), knowledge::cached, now);
-  }
   for (const auto group : std::exchange(touched_, {}))
     if (const auto used = channels_.find(group); used != channels_.end())
       flush(used->second, now);
-  return !context_.finished_lines.empty() || !context_.rerouted.empty() || !context_.ended_streams.empty() ||
-         !context_.rerouted_streams.empty();
+  return !context_.rerouted.empty() || !context_.ended_streams.empty() || !context_.rerouted_streams.empty();
 }
 
 shard_router::effects shard_router::take(time_point now) {

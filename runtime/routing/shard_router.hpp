@@ -134,7 +134,7 @@ private:
   /// Sets the request's shard and decides whether it may go there.
   [[nodiscard]] routing_policy::verdict admit(routed_request& r, const keyspace_routes* routes,
                                               time_point now);
-  void dispatch(routed_request&& r, const keyspace_routes& routes, time_point now);
+  void dispatch(routed_request&& r, const keyspace_routes& routes, std::string_view suffix, time_point now);
   void dispatch_stream(routed_request& r, const keyspace_routes& routes, time_point now);
   /// Returns the route of `shard`, or that of the parent which must see the request first.
   [[nodiscard]] const shard_route& destination(const routed_request& r, const keyspace_routes& routes,
@@ -147,7 +147,7 @@ private:
   /// Null unless the stream waits to be routed.
   [[nodiscard]] routed_stream* waiting_stream(token id);
   [[nodiscard]] std::vector<std::string> begin_lookups();
-  /// Rejects the requests in `lines_` and `held_` whose deadlines are no later than `due_by`, by default as
+  /// Rejects the requests in `held_` whose deadlines are no later than `due_by`, by default as
   /// timed out.
   void reject_held(time_point due_by, const std::optional<std::pair<errc, payload>>& refusal);
   /// Does the work that channels have left, and lets them send. Returns whether that has left more.
@@ -174,10 +174,8 @@ private:
   std::map<group_id, channel> channels_;
   std::vector<group_id> touched_;  ///< channels that may have something to send
   std::set<std::pair<time_point, group_id>> schedule_;
-  /// The lines that have a write in progress, with the writes behind it.
-  std::map<std::uint64_t, std::list<routed_request>> lines_;
   std::map<std::string, held_requests, std::less<>> held_;
-  time_point held_due_ = distant_future;  ///< the earliest deadline in `lines_` and `held_`
+  time_point held_due_ = distant_future;  ///< the earliest deadline in `held_`
   std::vector<std::string> lookups_;
   std::map<token, stream_place> streams_;
   routing_stats stats_;

@@ -33,8 +33,6 @@ void shard_router::verify() const {
         ++(r.request.kind == request_kind::write ? writes : reads);
     }
   };
-  for (const auto& [line, requests] : lines_)
-    count_waiting(requests);
   for (const auto& [name, held] : held_) {
     count_waiting(held.covered);
     count_waiting(held.later);
@@ -48,7 +46,6 @@ void shard_router::verify() const {
   ENSURE(reads <= context_.reads && context_.reads <= 2 * reads,
          "router: it counts " + std::to_string(context_.reads) + " reads, and has " + std::to_string(reads));
   ENSURE(streams == streams_.size(), "router: a stream is in no channel");
-  ENSURE(lines_.size() <= writes, "router: a line is busy without a write");
   ENSURE(context_.node_writes <= writes && context_.node_bytes <= context_.bytes,
          "router: it counts more requests of actors than it has");
   ENSURE(unanswered() > 0 || context_.bytes == 0, "router: it counts the bytes of answered requests");

@@ -54,17 +54,9 @@ void shard_router::submit(client_request request, time_point now) {
     context_.replies.push_back({request.id, errc::overloaded, full});
     return;
   }
-  if (request.kind != request_kind::write)
-    request.line = 0;
   const auto deadline = now + std::min(request.timeout, request_timeout_max);
   routed_request r{std::move(request), deadline};
   context_.count(r);
-  if (r.request.line != 0)
-    if (const auto [line, first] = lines_.try_emplace(r.request.line); !first) {
-      held_due_ = std::min(held_due_, deadline);
-      line->second.push_back(std::move(r));
-      return;
-    }
   // It must not overtake writes that are on their way from a parent to its child.
   if (context_.rerouted.empty())
     route(std::move(r), knowledge::cached, now);
@@ -117,7 +109,7 @@ void shard_router::route(routed_request&& r, knowledge known, time_point now) {
   const auto* routes = find(r.request.shards.keyspace);
   const auto verdict = admit(r, routes, now);
   if (verdict.code == errc::ok)
-    dispatch(std::move(r), *routes, now);
+    dispatch(std::move(r), *routes, verdict.suffix, now);
   else if (verdict.look_again && known == knowledge::cached)
     hold(std::move(r));
   else if (verdict.code == errc::no_such_keyspace && known == knowledge::unavailable)
@@ -216,7 +208,8 @@ void shard_router::dispatch_stream(routed_request& r, const keyspace_routes& rou
   channel_of(routes, to, now).streams.begin(std::move(stream), now);
 }
 
-void shard_router::dispatch(routed_request&& r, const keyspace_routes& routes, time_point now) {
+void shard_router::dispatch(routed_request&& r, const keyspace_routes& routes, std::string_view suffix,
+                            time_point now) {
   auto& request = r.request;
   if (r.is_stream) {
     dispatch_stream(r, routes, now);
@@ -226,12 +219,15 @@ void shard_router::dispatch(routed_request&& r, const keyspace_routes& routes, t
   auto body = request.from_node
                   ? request.body
                   : with_scope(by_key ? shard_scope{request.key} : shard_scope{}, request.body.view());
+  if (!suffix.empty())
+    body = payload{std::string{body.view()}.append(suffix)};
   if (!fits_in_batch(request.key, body, request.idempotency)) {
     context_.fail(r, errc::too_large, routed_request_too_large());
     return;
   }
   // The request may have to be routed again, but need not keep a second copy of its body for that.
-  request.body = body.slice(body.view().substr(body.size() - request.body.size()));
+  request.body =
+      body.slice(body.view().substr(body.size() - suffix.size() - request.body.size(), request.body.size()));
   if (request.shards.part == selector_scope::every) {
     read_every_shard(std::move(r), routes, body, now);
     return;
@@ -332,11 +328,12 @@ void shard_router::retry_held(time_point now) {
     for (auto* requests : {&held.covered, &held.later})
       for (auto r = requests->begin(); r != requests->end();) {
         const auto stopped = r->is_stream && waiting_stream(r->request.id) == nullptr;
-        if (stopped || admit(*r, routes, now).code != errc::ok) {
+        const auto verdict = stopped ? routing_policy::verdict{} : admit(*r, routes, now);
+        if (stopped || verdict.code != errc::ok) {
           ++r;
           continue;
         }
-        dispatch(std::move(*r), *routes, now);
+        dispatch(std::move(*r), *routes, verdict.suffix, now);
         r = requests->erase(r);
       }
   }
@@ -358,30 +355,22 @@ std::vector<std::string> shard_router::begin_lookups() {
 
 void shard_router::reject_held(time_point due_by, const std::optional<std::pair<errc, payload>>& refusal) {
   held_due_ = distant_future;
-  const auto sweep = [&](std::list<routed_request>& requests, bool in_line) {
+  const auto sweep = [&](std::list<routed_request>& requests) {
     for (auto r = requests.begin(); r != requests.end();) {
       if (r->deadline > due_by && (!r->is_stream || waiting_stream(r->request.id) != nullptr)) {
         held_due_ = std::min(held_due_, (r++)->deadline);
         continue;
       }
-      if (in_line)
-        r->request.line = 0;  // the line stays busy with an earlier write
       if (refusal)
         reject(*r, refusal->first, refusal->second);
       else
-        reject(*r, errc::no_quorum,
-               payload{in_line
-                           ? "an earlier write on this connection was not answered by the deadline; this one "
-                             "was not and will not be executed"
-                           : why_no_lookup(r->request.shards.keyspace)});
+        reject(*r, errc::no_quorum, payload{why_no_lookup(r->request.shards.keyspace)});
       r = requests.erase(r);
     }
   };
-  for (auto& [line, requests] : lines_)
-    sweep(requests, true);
   for (auto& [name, held] : held_) {
-    sweep(held.covered, false);
-    sweep(held.later, false);
+    sweep(held.covered);
+    sweep(held.later);
   }
 }
 

@@ -22,7 +22,8 @@ span exported_span(const handler_span& call, time_point now, std::chrono::nanose
            call.actor + ' ' + call.message,
            (end - call.took).count(),
            end.count(),
-           {{"quorate." + std::string{call.kind}, call.actor}, {"quorate.message", call.message}}};
+           {{"quorate." + std::string{call.kind}, call.actor}, {"quorate.message", call.message}},
+           trace_link::tracestate(call.own)};
   if (!call.error.empty())
     out.attributes.emplace_back("error.type", call.error);
   return out;

@@ -2,8 +2,7 @@
 #include "runtime/server/join_service.hpp"
 
 #include "actors/ensure.hpp"
-#include "runtime/access/restricted_mode.hpp"
-#include "runtime/base/sockets/ip_address.hpp"
+#include "runtime/members/epoch_record.hpp"
 #include "runtime/ports/auth/access_control.hpp"
 #include "runtime/ports/http/pages/pages.hpp"
 
@@ -38,6 +37,12 @@ std::vector<http_page> pages_for_joining() {
   return pages;
 }
 
+bool is_known_disk(const edge_backend& backend, const member& node) {
+  const auto record = backend.monitor->status_of_cluster().record;
+  const auto* known = record ? find_disk(*record, node.disk) : nullptr;
+  return known != nullptr && known->name() == node.name;
+}
+
 join_response join_response_of(http_answer answer) {
   return {answer.status, std::move(answer.body)};
 }
@@ -69,8 +74,6 @@ std::optional<http_answer> join_service::refusal_of(const join_request& request)
   if (settings_.has_tls && !request.principal.starts_with(node_prefix))
     return error_answer(http_error::forbidden,
                         "Joining through the peer port requires a node's certificate.");
-  if (settings_.is_restricted && !is_loopback(request.address))
-    return error_answer(http_error::forbidden, restricted_mode::rejection);
   return std::nullopt;
 }
 
@@ -95,6 +98,15 @@ void join_service::add_node(const join_request& request, const http_call& call, 
     const auto reason = request.principal + " may only add itself.";
     backend_.data->access()->record_outcome(audit_entry_of(request), "forbidden", reason);
     return respond(join_response_of(error_answer(http_error::forbidden, reason)));
+  }
+  if (const auto rules = backend_.data->access()->rules();
+      !settings_.has_tls && rules && rules->judged() &&
+      !is_known_disk(backend_, call.reconfiguration->node)) {
+    constexpr std::string_view reason =
+        "This cluster has access control and no TLS, so a node needs an administrator's "
+        "token to join: start it with --join-token-file.";
+    backend_.data->access()->record_outcome(audit_entry_of(request), "forbidden", reason);
+    return respond(join_response_of(error_answer(http_error::unauthenticated, reason)));
   }
   entry.outcome = "begun";
   if (!backend_.data->access()->record(entry))

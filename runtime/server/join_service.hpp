@@ -14,12 +14,12 @@ namespace quorate {
 
 /// Serves the three HTTP routes that a node needs to join, to callers that the peer port would trust as nodes. It is for
 /// clusters whose HTTP port has no TLS, where a node cannot identify itself. Thread-safe.
-/// Invariant: with TLS on the peer port, only a node's certificate is admitted, and it can add only that node.
+/// Invariant: with TLS on the peer port, only a node's certificate is admitted, and it can add only that node. Without TLS,
+/// a cluster with access control admits no new disk here.
 class join_service : public std::enable_shared_from_this<join_service> {
 public:
   struct settings {
-    bool has_tls = false;        ///< on the peer port
-    bool is_restricted = false;  ///< see restricted_mode.hpp
+    bool has_tls = false;  ///< on the peer port
     /// Runs work that may meet a storage failure.
     std::function<void(const std::function<void()>&)> guard;
   };

@@ -11,6 +11,7 @@
 #include "runtime/server/start_mode.hpp"
 #include "runtime/server/starting_ports.hpp"
 #include "runtime/server/stopped_groups.hpp"
+#include "runtime/state/store_keys.hpp"
 
 #include <algorithm>
 
@@ -32,8 +33,7 @@ start_flags start_flags_of(const booted_node& node, const running_node_setup& se
                                                            : mode::none,
           .join = setup.join,
           .force_once = setup.force_once,
-          .forces_here = setup.force_at_index.has_value(),
-          .is_unattended = setup.has_restarted};
+          .forces_here = setup.force_at_index.has_value()};
 }
 
 status join_or_restore(booted_node& node, const start_mode::directory_context& context) {
@@ -105,6 +105,17 @@ public:
 
   [[nodiscard]] status accept_bootstrap(booted_node& node, const founded_spec& founded) override {
     node.config_warning = founded.warning_in;
+    // A node without a state learns the mode only later. Its ports enforce the users anyway.
+    if (node.spec.users && !node.spec.named.contains("access") &&
+        node.storage.state->get(store_keys::applied) &&
+        !stored_rules(node.storage, founded.spec.users).judged())
+      return failure{
+          errc::bad_config,
+          node.spec.tls.is_generated
+              ? R"(cluster.security: this node has served without credentials so far. Set it to "tls" to require them, and then review quorate user list, or to "none" to keep anonymous clients. In the container image, that is the variable QUORATE_SECURITY)"
+              : R"(cluster.access: the config file has cluster.tls, which means access control, but this cluster is )"
+                R"(open. Set cluster.access = "users" to turn it on, and then review quorate user list, since anybody )"
+                R"(could create users so far. To keep anonymous clients, set cluster.access = "open")"};
     return check_restore_finished(node.storage);
   }
 
@@ -114,12 +125,6 @@ public:
       log.write(severity::warning, "node",
                 "may listen beyond loopback without encryption (cluster.insecure): anyone who can reach "
                 "these ports can read and write all data");
-    else if (is_restricted(spec, *spec.find(setup.node)))
-      log.write(
-          severity::warning, "node",
-          "UNENCRYPTED AND UNAUTHENTICATED: this node listens beyond loopback without TLS. Any host that "
-          "reaches it can read and append to the log, or impersonate a peer. Remote clients get 403 for all "
-          "other features until you configure cluster.tls or set cluster.insecure = true");
     else if (spec.tls.ca.empty())
       log.write(severity::info, "node",
                 "listening on loopback only, without encryption (quorate cert init creates certificates)");

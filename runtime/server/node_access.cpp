@@ -29,17 +29,23 @@ bool replicas_check_state(const state_machine& machine, const command_view& comm
 
 }  // namespace
 
+access_rules stored_rules(const node_storage& storage, bool founded_with_users) {
+  const auto record = storage.epoch();
+  auto stored = access_rules::load(
+      *storage.state->view(), record && record->members_size() > 0 ? record->users() : founded_with_users);
+  auto* readable = std::get_if<access_rules>(&stored);
+  return readable != nullptr ? std::move(*readable) : access_rules{true};
+}
+
 node_access::node_access(const cluster_spec& spec, const node_storage& storage,
                          const std::shared_ptr<const state_machine>& machine,
                          std::function<std::uint32_t()> level, console_board& console, node_logger& log,
                          std::function<shared_view()> shards, bool handshake_needs_certificate,
-                         token_clock clock)
-    : log_(log), audit_((storage.disk->path() / "audit.log").string(), storage.disk->node()) {
-  const auto record = storage.epoch();
-  auto stored = access_rules::load(*storage.state->view(),
-                                   record && record->members_size() > 0 ? record->users() : spec.users);
-  auto* readable = std::get_if<access_rules>(&stored);
-  rules_.set(std::make_shared<access_rules>(readable != nullptr ? std::move(*readable) : access_rules{true}));
+                         token_clock clock, bool requires_users)
+    : log_(log), audit_((storage.disk->path() / "audit.log").string(), storage.disk->node()),
+      requires_users_(requires_users) {
+  const auto stored = stored_rules(storage, spec.users);
+  rules_.set(std::make_shared<access_rules>(requires_users_ ? stored.enforced() : stored));
 
   access_control_setup setup;
   setup.rules = [this] { return rules_.get(); };
@@ -77,6 +83,9 @@ node_access::node_access(const cluster_spec& spec, const node_storage& storage,
     return audit_.write(entry);
   };
   setup.handshake_needs_certificate = handshake_needs_certificate;
+  setup.is_revoked = [this](std::string_view id) { return client_tls_ && client_tls_->is_revoked(id); };
+  setup.takes_certificates = !spec.tls.ca.empty() && spec.tls.clients;
+  setup.requires_users = requires_users_;
   setup.audit_writes = spec.audit.writes;
   setup.audit_reads = spec.audit.reads;
   if (spec.tls.require_client_certificate)
@@ -86,7 +95,9 @@ node_access::node_access(const cluster_spec& spec, const node_storage& storage,
   control_ = std::make_shared<access_control>(std::move(setup));
 }
 
-void node_access::guard_connections(std::shared_ptr<tls_context> tls) {
+void node_access::guard_connections(std::shared_ptr<tls_context> tls,
+                                    std::shared_ptr<tls_context> client_tls) {
+  client_tls_ = std::move(client_tls);
   tls_ = std::move(tls);
   if (tls_)
     tls_->require_client_certificates(control_->requires_certificate(rules_.get()->judged()));
@@ -106,6 +117,10 @@ void node_access::renew_tokens(const std::string& node,
 }
 
 void node_access::set_rules(shared_rules rules) {
+  is_open_against_config_ = requires_users_ && !rules->judged();
+  if (is_open_against_config_)
+    rules = std::make_shared<access_rules>(rules->enforced());
+  changed_at_ = std::chrono::steady_clock::now();
   auto warnings = rules->warnings();
   for (const auto& warning : warnings)
     if (std::ranges::find(logged_warnings_, warning) == logged_warnings_.end())
@@ -122,7 +137,7 @@ std::string node_access::identity_of_token(std::string_view text) const {
   const auto known = rules_.get();
   const auto who =
       known ? authenticator::owner_of(*known, text, control_->setup().clock.now_ms()) : std::nullopt;
-  if (who)
+  if (who && !control_->has_revoked_origin(*known, who->token))
     return who->name + token_number_mark + std::to_string(who->token);
   control_->count_authentication_failure();
   return {};

@@ -16,6 +16,7 @@
 #include "runtime/storage/replaced_data.hpp"
 #include "runtime/storage/shard_directory.hpp"
 #include "runtime/storage/table_format.hpp"
+#include "runtime/storage/volume_check.hpp"
 
 #include <sys/stat.h>
 
@@ -46,6 +47,9 @@ void share_files_with_shards(booted_node& node, node_logger& log) {
 }
 
 status lock_directory(booted_node& node, const std::string& path, const start_mode& mode, node_logger& log) {
+  // The other program's rules decide which paths are created.
+  if (auto failed = mode.describe().shares_directory ? check_mounts(path) : check_volume(path))
+    return failed;
   if (auto failed =
           take_value(data_directory::open(path, node.spec.name, node.self.name, system_calls::real(),
                                           migration::oldest_format, mode.describe().shares_directory),

@@ -13,6 +13,9 @@ namespace quorate {
 void node_data::submit(std::vector<client_request> requests) {
   if (requests.empty())
     return;
+  for (const auto& request : requests)
+    if (request.about_users && request.kind == request_kind::write && parts_.changes_users)
+      parts_.changes_users(request);
   const auto fence = parts_.history.fence();
   if (fence.empty())
     return parts_.host.submit(std::move(requests));

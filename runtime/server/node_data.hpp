@@ -23,6 +23,8 @@ public:
     std::string machine;  ///< the state machine's name
     std::shared_ptr<const state_machine> instance = {};
     planner_setup planning = {};
+    std::function<void(const client_request&)> changes_users =
+        {};  ///< called before such a command is submitted
   };
 
   explicit node_data(parts given) : parts_(std::move(given)) {}

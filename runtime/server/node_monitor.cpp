@@ -6,9 +6,11 @@
 #include "runtime/base/version/version.hpp"
 #include "runtime/machines/actor_machine.hpp"
 #include "runtime/members/epoch_record.hpp"
+#include "runtime/members/lineage.hpp"
 #include "runtime/messages/handler_lines.hpp"
 #include "runtime/observe/console_feed.hpp"
 #include "runtime/observe/health_checks.hpp"
+#include "runtime/observe/hexadecimal.hpp"
 #include "runtime/observe/metrics_page.hpp"
 #include "runtime/observe/pool_readiness.hpp"
 #include "runtime/ports/http/pages/pages.hpp"
@@ -164,7 +166,15 @@ page_facts node_monitor::facts() const {
   }
   const std::lock_guard lock{mutex_};
   f.scale_down_blocked = scale_down_blocked_;
+  f.next_level = level_outlook_;
   return f;
+}
+
+void node_monitor::set_level_outlook(std::optional<std::uint32_t> own_wait_s,
+                                     level_schedule::outlook outlook) {
+  const std::lock_guard lock{mutex_};
+  level_wait_s_ = own_wait_s;
+  level_outlook_ = std::move(outlook);
 }
 
 void node_monitor::set_scale_down_blocked(const std::string& reason) {
@@ -290,7 +300,12 @@ void node_monitor::read_bootstrap() const {
   auto id = hash_bytes(saved.founding().lineage(), facts_.cluster);
   for (const auto& one : saved.founding().members())
     id = hash_bytes(id ^ one.disk(), one.name());
+  bootstrap_id_ = lineage_of(saved.founding()).bootstrap();
   cluster_id_ = id | 1;
+}
+
+std::string node_monitor::cluster_identity() const {
+  return cluster_id() == 0 ? "" : hexadecimal(bootstrap_id_) + "-" + hexadecimal(facts_.lineage);
 }
 
 std::uint64_t node_monitor::state_bytes() const {
@@ -427,6 +442,9 @@ wire::Figures node_monitor::gauges(const status_board::contents& board) {
   out.set_data_bytes(data_bytes_);
   out.set_applied(board.replica.next);
   add_transfers(out, board.sync, parts_.host->shard_figures());
+  const std::lock_guard lock{mutex_};
+  if (level_wait_s_)
+    out.set_level_wait_s(*level_wait_s_);
   return out;
 }
 
@@ -471,7 +489,7 @@ void node_monitor::sample(const http_traffic& traffic) {
 void node_monitor::report(const request_report& request) {
   const std::lock_guard lock{mutex_};
   if (tracer_.report(request))
-    parts_.host->tell_traced({request.trace, request.node.batch, facts_.self});
+    parts_.host->tell_traced({request.trace, request.node.batch, facts_.self, request.tracestate});
 }
 
 }  // namespace quorate

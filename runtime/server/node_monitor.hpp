@@ -83,6 +83,8 @@ public:
   void set_stopping() { stopping_ = true; }
   /// An empty `reason` withdraws the report. Thread-safe.
   void set_scale_down_blocked(const std::string& reason);
+  /// `own_wait_s` goes to the other nodes, and `outlook` into GET /cluster. Thread-safe.
+  void set_level_outlook(std::optional<std::uint32_t> own_wait_s, level_schedule::outlook outlook);
 
   [[nodiscard]] console_board& timeline() { return *console_; }
   [[nodiscard]] const std::shared_ptr<transport_accounts>& accounts() const { return accounts_; }
@@ -94,6 +96,7 @@ public:
   [[nodiscard]] std::optional<health_check> pool_check() const override;
   [[nodiscard]] cluster_status status_of_cluster() const override;
   [[nodiscard]] cluster_status executed_status() const override;
+  [[nodiscard]] std::string cluster_identity() const override;
   [[nodiscard]] std::uint64_t state_bytes() const override;
   [[nodiscard]] std::string metrics() const override;
   [[nodiscard]] std::string sampled_metrics() const override;
@@ -160,11 +163,14 @@ private:
   handler_reports handlers_{*machine_, tracer_, log_};
   figures_sampler sampler_;
   lasting_keyspace_faults keyspace_faults_;
-  mutable std::atomic<std::uint64_t> cluster_id_ = 0;  ///< 0 until `read_bootstrap` finds a cluster
-  mutable std::mutex mutex_;                           ///< guards the next three, and reports to `tracer_`
+  mutable std::atomic<std::uint64_t> bootstrap_id_ = 0;  ///< set before `cluster_id_`
+  mutable std::atomic<std::uint64_t> cluster_id_ = 0;    ///< 0 until `read_bootstrap` finds a cluster
+  mutable std::mutex mutex_;                             ///< guards the next five, and reports to `tracer_`
   mutable store_figures stores_;
   http_traffic sampled_;
   std::string scale_down_blocked_;
+  std::optional<std::uint32_t> level_wait_s_;
+  level_schedule::outlook level_outlook_;
   const std::chrono::steady_clock::time_point started_ = std::chrono::steady_clock::now();
   std::uint64_t samples_ = 0;
   std::uint64_t data_bytes_ = 0;  ///< measured at every tenth sample

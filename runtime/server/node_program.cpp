@@ -6,6 +6,7 @@
 #include "actors/machine_extensions.hpp"
 #include "runtime/machines/actor_machine.hpp"
 #include "runtime/machines/plain_map.hpp"
+#include "runtime/messages/handler_lines.hpp"
 
 #include <fcntl.h>
 #include <link.h>
@@ -158,8 +159,8 @@ program_settings program_of_node(const cluster_spec& spec, const node_setup& nod
   program.crashes = std::make_shared<crash_notes>(std::get<0>(std::move(memory)), program.id ^ build);
   for (const auto& call : program.crashes->crashes())
     log.write(severity::warning, "node",
-              describe_call(call.actor, call.message, call.key) +
-                  " has crashed or hung this node, and is not run here again");
+              describe_call(call.actor, call.message, {}) +
+                  " has crashed or hung this node, and is not run here again" + key_note(call.key));
   return program;
 }
 

@@ -63,7 +63,7 @@ status restore_from(const std::string& source, const booted_node& node, const ru
                     const known_names& known, const node_hooks& hooks,
                     const std::function<void(const std::string&)>& progress,
                     const std::function<status()>& before_commit, const backup_format* other_format) {
-  const auto origin = setup.restore.empty() ? automatic_restore : std::string_view{};
+  const auto origin = setup.restore.empty() ? automatic_restore : manual_restore;
   const auto confirm = [&]() -> status {
     const auto refusal = before_commit ? before_commit() : std::nullopt;
     return refusal ? erase_unfinished_restore(node.storage).value_or(*refusal) : status{};
@@ -77,7 +77,7 @@ status restore_from(const std::string& source, const booted_node& node, const ru
     return read_until_stopped({source, setup.backup_key_file}, sink, hooks, progress);
   };
   return restore_snapshot(node.storage, node.spec.name, source, read, known, *hooks.log, confirm, origin,
-                          restored_effects({}, setup.restore_paused));
+                          restored_effects({}, setup.restore_paused), setup.restore_without_keyspaces);
 }
 
 status check_restore_syntax(const std::string& source) try {

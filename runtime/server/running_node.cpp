@@ -16,6 +16,7 @@
 #include "runtime/recovery/random_number.hpp"
 #include "runtime/recovery/scratch_state.hpp"
 #include "runtime/replica/state_restore.hpp"
+#include "runtime/server/access_upkeep.hpp"
 #include "runtime/server/capacity_meter.hpp"
 #include "runtime/server/cluster_clock.hpp"
 #include "runtime/server/console_files.hpp"
@@ -23,6 +24,7 @@
 #include "runtime/server/former_peers.hpp"
 #include "runtime/server/join_service.hpp"
 #include "runtime/server/latched_store.hpp"
+#include "runtime/server/level_upkeep.hpp"
 #include "runtime/server/node_access.hpp"
 #include "runtime/server/node_admin.hpp"
 #include "runtime/server/node_boot.hpp"
@@ -32,6 +34,7 @@
 #include "runtime/server/node_program.hpp"
 #include "runtime/server/node_scrub.hpp"
 #include "runtime/server/peer_addresses.hpp"
+#include "runtime/server/revocation_gate.hpp"
 #include "runtime/server/scale_down.hpp"
 #include "runtime/server/start_watch.hpp"
 #include "runtime/server/stopped_groups.hpp"
@@ -124,6 +127,8 @@ private:
   /// Returns the result of `step`, or an error if storage fails during it.
   [[nodiscard]] status guarded(const std::function<status()>& step);
   [[nodiscard]] status start_parts();
+  void start_upkeep();
+  void create_revocation_gate();
   void create_actor_system();
   [[nodiscard]] std::unique_ptr<tls_watch> watch_certificates(const std::shared_ptr<tls_context>& tls);
   void start_access_control(const std::shared_ptr<const state_machine>& machine);
@@ -157,6 +162,7 @@ private:
   std::shared_ptr<history_watch> history_;
   std::unique_ptr<node_monitor> monitor_;
   std::unique_ptr<node_access> access_;
+  std::unique_ptr<revocation_gate> revocations_;
   std::unique_ptr<tls_watch> certificates_;
   std::unique_ptr<tls_watch> client_certificates_;  ///< null unless clients have their own
   caf::actor_system_config config_;
@@ -172,6 +178,9 @@ private:
   std::shared_ptr<join_service> joins_;  ///< null unless the peer port serves joining nodes
   std::unique_ptr<start_watch> start_watch_;
   std::unique_ptr<scale_down> scale_down_;
+  std::optional<duration> level_delay_;
+  std::unique_ptr<level_upkeep> level_upkeep_;
+  std::unique_ptr<access_upkeep> access_upkeep_;
 };
 
 status running_node::assembly::guarded(const std::function<status()>& step) {
@@ -185,6 +194,10 @@ status running_node::assembly::open() {
     return *opened_;
   if (auto failed = take_value(pools_of_spec(setup_.spec, setup_.node, interfaces_of(setup_.pools)), pools_))
     return opened_.emplace(std::move(failed));
+  const auto delay = read_level_delay();
+  if (!delay)
+    return opened_.emplace(delay.error());
+  level_delay_ = *delay;
   return opened_.emplace(guarded([this] { return boot_node(boot_, setup_, hooks_, modules_); }));
 }
 
@@ -240,9 +253,44 @@ status running_node::assembly::start_parts() {
   scrub_ = std::make_unique<node_scrub>(*storage.journal, *damage_, log_);
   scale_down_ = std::make_unique<scale_down>(
       scale_down::parts{setup_.spec, *host_, *admin_, *history_, *monitor_, log_}, *storage.journal);
-  start_watch_ = std::make_unique<start_watch>(boot_.start, *host_,
+  start_watch_ = std::make_unique<start_watch>(boot_.start, *host_, log_,
                                                [this] { request_restart("restarting to join the cluster"); });
+  start_upkeep();
   return std::nullopt;
+}
+
+void running_node::assembly::start_upkeep() {
+  const auto thread = std::make_shared<job_thread>();
+  level_upkeep_ = std::make_unique<level_upkeep>(
+      level_upkeep::parts{*host_, *admin_, *monitor_, log_, boot_.self.id, level_delay_,
+                          access_->control()->setup().clock.now_ms},
+      *boot_.storage.journal, thread);
+  access_upkeep_ = std::make_unique<access_upkeep>(
+      access_upkeep::parts{*access_, *data_, log_, boot_.self.name, boot_.storage.disk->path(),
+                           setup_.spec.named.contains("access")},
+      thread);
+}
+
+void running_node::assembly::create_revocation_gate() {
+  const auto is_revocation = [this](const client_request& request) {
+    access::Change change;
+    const auto rules = access_->control()->rules();
+    const auto view = host_->shard_view();
+    // All other requests are authorized by the replicas.
+    return view && (!view->map->keyspaces().empty() || !data_->pool_names().empty()) &&
+           change.ParseFromString(std::string{request.body.view()}) && (rules->judged() || change.judged()) &&
+           may_restrict(change, *rules);
+  };
+  const auto last_change = [this] {
+    const auto place = access_->control()->rules()->version();
+    return revocation_gate::rules_change{(std::max<std::uint64_t>(place, 1) - 1) / limits::batch_commands_max,
+                                         access_->rules_changed_at()};
+  };
+  revocations_ = std::make_unique<revocation_gate>(
+      revocation_gate::parts{
+          is_revocation, [this](client_request query) { data_->submit({std::move(query)}); }, last_change,
+          [this] { return host_->figures().replica.next_everywhere; }, boot_.spec.timeouts.rules},
+      std::make_shared<job_thread>());
 }
 
 void running_node::assembly::start_access_control(const std::shared_ptr<const state_machine>& machine) {
@@ -256,8 +304,9 @@ void running_node::assembly::start_access_control(const std::shared_ptr<const st
   access_ = std::make_unique<node_access>(
       boot_.spec, boot_.storage, machine, level, monitor_->timeline(), log_,
       [this] { return host_->shard_view(); }, modules_.mode->describe().requires_certificates,
-      std::move(calendar));
-  access_->guard_connections(boot_.tls);
+      std::move(calendar), setup_.spec.users);
+  access_->guard_connections(boot_.tls, boot_.client_tls ? boot_.client_tls : boot_.tls);
+  create_revocation_gate();
   certificates_ = watch_certificates(boot_.peer_tls);
   if (boot_.client_tls != boot_.peer_tls)
     client_certificates_ = watch_certificates(boot_.client_tls);
@@ -292,8 +341,7 @@ void running_node::assembly::serve_joins() {
     return;
   joins_ = std::make_shared<join_service>(
       edge_backend{data_.get(), admin_.get(), monitor_.get()},
-      join_service::settings{boot_.peer_tls != nullptr, is_restricted(boot_.spec, boot_.self),
-                             std::bind_front(&failure_latch::guard, &failure_)});
+      join_service::settings{boot_.peer_tls != nullptr, std::bind_front(&failure_latch::guard, &failure_)});
   network_->serve_joins(std::bind_front(&join_service::submit, joins_));
 }
 
@@ -374,6 +422,10 @@ status running_node::assembly::create_transport() {
                               }});
   t.describe_history = std::bind_front(&history_watch::describe, history_);
   t.check_history = std::bind_front(&history_watch::check, history_);
+  t.has_cluster = [](const std::string& bytes) {
+    wire::History history;
+    return history.ParseFromString(bytes) && history.lineage().bootstrap() != 0;
+  };
   t.on_hello_round = [this] {
     history_->count_round();
     clock_->compare();
@@ -412,7 +464,7 @@ void running_node::assembly::start_roles(const http_options& http) {
   h.loop = transport::loop(*system_);
   h.alarms = transport::alarms(*system_);
   h.links = links_;
-  h.restricted = http.restricted;
+  h.identity = [this] { return monitor_->cluster_identity(); };
   h.target = journal;
   h.kept = {journal, state};
   h.shards = shards;
@@ -443,9 +495,9 @@ void running_node::assembly::start_roles(const http_options& http) {
   auto planning = planner_setup_of(h.node);
   auto shard_machines = h.node.shards.machines;
   host_ = std::make_unique<node_host>(*system_, std::move(h));
-  data_ = std::make_unique<node_data>(node_data::parts{*host_, *state, *history_, std::move(replies),
-                                                       access_->control(), boot_.self.id, boot_.spec.machine,
-                                                       setup_.machine(), std::move(planning)});
+  data_ = std::make_unique<node_data>(node_data::parts{
+      *host_, *state, *history_, std::move(replies), access_->control(), boot_.self.id, boot_.spec.machine,
+      setup_.machine(), std::move(planning), std::bind_front(&revocation_gate::note, revocations_.get())});
   access_->renew_tokens(boot_.self.name, std::bind_front(&node_data::submit, data_.get()));
   // NOLINTNEXTLINE(clang-analyzer-cplusplus.NewDeleteLeaks): the std::function above frees its target
   admin_ = std::make_unique<node_admin>(node_admin::parts{*host_, boot_.storage, *history_, boot_.spec, log_,
@@ -457,12 +509,14 @@ void running_node::assembly::start_roles(const http_options& http) {
 // The servers and `admin_` are created after the roles, but nothing arrives here before they have sent a request.
 void running_node::assembly::connect_replies(node_host_setup& host) {
   host.replies = setup_.replies;
-  host.replies.add(http_edge,
-                   [this](std::vector<client_reply> replies) { http_->answer(std::move(replies)); });
+  host.replies.add(http_edge, revocations_->guard([this](std::vector<client_reply> replies) {
+    http_->answer(std::move(replies));
+  }));
+  host.replies.add(revocation_gate::edge, std::bind_front(&revocation_gate::deliver, revocations_.get()));
   host.replies.add(node_admin::edge,
                    [this](const std::vector<client_reply>& replies) { admin_->deliver(replies); });
   for (const auto& port : modules_.ports)
-    host.replies.add(port->edge(), std::bind_front(&client_port::answer, port.get()));
+    host.replies.add(port->edge(), revocations_->guard(std::bind_front(&client_port::answer, port.get())));
   host.feeds = [this](std::vector<feed_part> parts) {
     if (auto own = take_parts_of(parts, http_edge); !own.empty())
       http_->feed(std::move(own));
@@ -536,6 +590,10 @@ void running_node::assembly::stop() {
   modules_.mode->stop();
   start_watch_.reset();
   scale_down_.reset();
+  level_upkeep_.reset();
+  access_upkeep_.reset();
+  if (revocations_)
+    revocations_->stop();
   if (joins_)
     joins_->stop();
   if (access_)

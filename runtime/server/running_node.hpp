@@ -48,8 +48,8 @@ struct running_node_setup {
   std::string force_once = {};       ///< the value of --force-new-epoch-once
   /// Set if that names this node and its epoch: the index that its directory has reached.
   std::optional<std::uint64_t> force_at_index = std::nullopt;
-  bool has_restarted = false;   ///< the node itself has asked for this start
-  bool restore_paused = false;  ///< a restore pauses the actors' timers and messages in group 0
+  bool restore_paused = false;             ///< a restore pauses the actors' timers and messages in group 0
+  bool restore_without_keyspaces = false;  ///< accepts a snapshot of the etcd port that lacks them
   std::shared_ptr<const std::vector<pool_definition>> pools = {};  ///< may be null
   caf::actor_system* pool_system =
       nullptr;                       ///< runs their instances, and outlives the node; null: one of its own

@@ -13,8 +13,8 @@ constexpr duration pause_when_settled = std::chrono::hours{24};
 
 }  // namespace
 
-start_watch::start_watch(start_outcome outcome, node_host& host, std::function<void()> restart)
-    : outcome_(std::move(outcome)), host_(host), restart_(std::move(restart)) {
+start_watch::start_watch(start_outcome outcome, node_host& host, node_logger& log, std::function<void()> restart)
+    : outcome_(std::move(outcome)), host_(host), log_(log), restart_(std::move(restart)) {
   if (outcome_.reconsider)
     reconsidering_.emplace(std::make_shared<job_thread>(), start_reconsidered_every,
                            [this](const std::stop_token&) { return reconsider(); });
@@ -32,6 +32,9 @@ duration start_watch::reconsider() {
   } catch (...) {
     decision.is_final = true;  // a fatal storage error, which has been reported to the node's owner
   }
+  if (decision.what == start_decision::action::run && !decision.reason.empty() &&
+      std::exchange(logged_reason_, decision.reason) != decision.reason)
+    log_.write(severity::warning, "node", decision.reason);
   if (decision.is_final || decision.needs_restart())
     outcome_.reconsider = nullptr;
   if (decision.needs_restart())

@@ -12,8 +12,8 @@ namespace quorate {
 /// decision is final, and marks the node's flags as spent once it has a majority.
 class start_watch {
 public:
-  /// Calls `restart` at most once, on its own thread. `host` must outlive the object.
-  start_watch(start_outcome outcome, node_host& host, std::function<void()> restart);
+  /// Calls `restart` at most once, on its own thread. `host` and `log` must outlive the object.
+  start_watch(start_outcome outcome, node_host& host, node_logger& log, std::function<void()> restart);
 
 private:
   /// These return the pause before their next call.
@@ -22,6 +22,8 @@ private:
 
   start_outcome outcome_;
   node_host& host_;
+  node_logger& log_;
+  std::string logged_reason_;
   std::function<void()> restart_;
   // Each has its own thread, because a survey can take seconds.
   std::optional<job_thread::job> reconsidering_;

@@ -84,7 +84,6 @@ status supervised_node::launch() {
     auto failed = node->start();
     setup_.verify_state = false;
     setup_.restore_if_empty = true;
-    setup_.has_restarted = true;
     if (const auto fence = failed ? std::string{} : node->fence(); !fence.empty())
       failed = failure{errc::corrupt, fence};
     if (!failed) {

@@ -126,11 +126,6 @@ status check_etcd_encryption(const cluster_spec& spec, const node_spec& node) {
                      " without TLS; configure cluster.tls for clients, or set insecure = true"};
 }
 
-bool is_restricted(const cluster_spec& spec, const node_spec& node) {
-  return spec.tls.ca.empty() && !spec.insecure &&
-         !(is_loopback(node.listen_host) && is_loopback(node.http_host));
-}
-
 void number_by_name(std::vector<node_spec>& nodes) {
   for (auto& node : nodes) {
     const auto before = std::count_if(nodes.begin(), nodes.end(), [&](const auto& n) {

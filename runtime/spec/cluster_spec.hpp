@@ -34,7 +34,7 @@ struct node_spec {
   bool founded_without = false;  ///< of this spec, but no member of the cluster that was founded
   bool votes = true;             ///< false: it follows the log, and is no member
   bool standby = false;          ///< has no vote until it takes the place of a member that stays away
-  std::string zone = {};         ///< its failure domain; empty: its name
+  std::string zone = {};         ///< its failure domain; empty: its host
   /// Whether it holds replicas of shards, or only routes requests to them. By default all but standbys do.
   std::optional<bool> shards = std::nullopt;
   std::string etcd_host = {};   ///< what it binds for the etcd API, like `http_host`
@@ -115,11 +115,12 @@ struct spec_tls {
   std::string ca;
   std::string certificate;
   std::string key;
-  std::string crl = {};                     ///< revoked certificates; empty: none is
+  std::string crl = {};                     ///< revoked certificates; empty: crl.pem beside `ca`
   std::string users_ca = {};                ///< a further CA, which signs only certificates of users
   bool clients = true;                      ///< over HTTP too; else somebody in front of the nodes does that
   bool require_client_certificate = false;  ///< also from clients that have a password or token
   bool users_ca_admin = false;              ///< `users_ca` may sign for the built-in user admin
+  bool is_generated = false;  ///< cluster.security: the node makes the files, and sets their paths
 };
 
 /// What is written into the audit log beside logins, refusals and whatever changes the cluster.
@@ -174,6 +175,8 @@ struct cluster_spec {
   std::vector<pool_spec> pools = {};
   /// The web pages that may call the HTTP API with a bearer token, such as "https://app.example.com".
   std::vector<std::string> allowed_origins = {};
+  /// Further names under which clients call a port without TLS, such as that of a proxy. See host_filter.
+  std::vector<std::string> allowed_hosts = {};
   std::string program_id = {};  ///< replaces the build ID, for different builds that compute the same results
   std::string program_settings = {};  ///< extends it, for settings that change results
   bool confirm_results = false;  ///< a majority agrees on each result of user code, even with equal programs
@@ -181,9 +184,6 @@ struct cluster_spec {
   /// The node called `wanted`, or null.
   [[nodiscard]] const node_spec* find(std::string_view wanted) const;
 };
-
-/// Whether `node` listens beyond loopback with neither `tls` nor `insecure` (runtime/access/restricted_mode.hpp).
-[[nodiscard]] bool is_restricted(const cluster_spec& spec, const node_spec& node);
 
 /// Fails with bad_config if `node` would serve the etcd API beyond loopback with neither TLS nor `insecure`.
 [[nodiscard]] status check_etcd_encryption(const cluster_spec& spec, const node_spec& node);

@@ -131,6 +131,8 @@ caf::settings cluster_values(const cluster_spec& spec) {
     set_value(out, "access", std::string{spec.users ? "users" : "open"});
   set_value(out, "allowed-origins",
             caf::config_value::list(spec.allowed_origins.begin(), spec.allowed_origins.end()));
+  set_value(out, "allowed-hosts",
+            caf::config_value::list(spec.allowed_hosts.begin(), spec.allowed_hosts.end()));
 
   set_value(section("observe"), "slow-request", spec.observe.slow_request);
   set_value(section("observe"), "trace-ratio", spec.observe.trace_ratio);
@@ -181,6 +183,7 @@ void take_completed(cluster_spec& spec, cluster_spec& read) {
   spec.timeouts.replace_empty = read.timeouts.replace_empty;
   spec.users = read.users;
   spec.allowed_origins = std::move(read.allowed_origins);
+  spec.allowed_hosts = std::move(read.allowed_hosts);
   spec.warnings.insert(spec.warnings.end(), read.warnings.begin(), read.warnings.end());
 }
 
@@ -198,11 +201,14 @@ spec_result check_spec(cluster_spec spec, const known_names& known) {
 status check_encryption(const cluster_spec& spec, const node_spec& node) {
   if (spec.insecure)
     return {};
-  const auto plain_http = !is_loopback(node.http_host) && (spec.tls.ca.empty() || !spec.tls.clients);
-  if (spec.users && (plain_http || is_restricted(spec, node)))
-    return failure{errc::bad_config,
-                   R"(cluster.access: "users" needs cluster.tls, or passwords would travel in the clear)"};
-  if (plain_http && !is_restricted(spec, node))
+  if (spec.tls.ca.empty() && !(is_loopback(node.listen_host) && is_loopback(node.http_host)))
+    return failure{
+        errc::bad_config,
+        "cluster.tls: " + node.name + " listens on " +
+            (is_loopback(node.http_host) ? node.listen_host : node.http_host) +
+            " without TLS, where other machines could read and change all data; configure cluster.tls "
+            "(see quorate cert init), or set cluster.insecure = true on a trusted network"};
+  if (!spec.tls.clients && !is_loopback(node.http_host))
     return failure{errc::bad_config,
                    "cluster.insecure: " + node.name + " listens on " + node.http_host +
                        " without cluster.tls for clients; set tls.clients = true or insecure = true"};

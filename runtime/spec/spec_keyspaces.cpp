@@ -12,7 +12,7 @@ namespace quorate {
 
 namespace {
 
-constexpr std::size_t zone_bytes_max = 64;
+constexpr std::size_t zone_bytes_max = 253;
 
 bool is_zone(std::string_view zone) {
   return !zone.empty() && zone.size() <= zone_bytes_max && std::ranges::all_of(zone, [](char c) {

@@ -68,8 +68,8 @@ spec_result spec_reader::run() {
        {&spec_reader::check_keys, &spec_reader::read_names, &spec_reader::expand_node_pattern,
         &spec_reader::read_nodes, &spec_reader::read_options, &spec_reader::read_timeouts,
         &spec_reader::read_replacement, &spec_reader::read_limits, &spec_reader::read_tls,
-        &spec_reader::read_access, &spec_reader::read_origins, &spec_reader::read_keyspaces,
-        &spec_reader::read_pools})
+        &spec_reader::read_access, &spec_reader::read_security, &spec_reader::read_origins,
+        &spec_reader::read_allowed_hosts, &spec_reader::read_keyspaces, &spec_reader::read_pools})
     if (auto problem = (this->*step)())
       return std::move(*problem);
   return std::move(spec_);
@@ -537,6 +537,24 @@ status spec_reader::read_access() {
   if (!spec_.users && !spelling::same_name(wanted, "open"))
     return fail("cluster.access", quoted(wanted) + R"( is not known; known: "users", "open")");
   spec_.named.insert("access");
+  return {};
+}
+
+status spec_reader::read_security() {
+  const std::string path = "cluster.security";
+  const auto* value = value_at(path);
+  if (value == nullptr)
+    return {};
+  const auto& wanted = caf::get<std::string>(*value);
+  if (spec_.nodes.size() != 1 || value_at("cluster.tls") || value_at("cluster.insecure") ||
+      value_at("cluster.access"))
+    return fail(path, "needs a single node, and excludes cluster.tls, cluster.insecure and cluster.access");
+  spec_.insecure = spelling::same_name(wanted, "none");
+  if (spelling::same_name(wanted, "tls"))
+    spec_.named.insert("access");
+  else if (!spec_.insecure && !spelling::same_name(wanted, "auto"))
+    return fail(path, quoted(wanted) + R"( is not known; known: "auto", "tls", "none")");
+  spec_.users = spec_.tls.is_generated = !spec_.insecure;
   return {};
 }
 

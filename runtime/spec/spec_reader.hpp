@@ -63,7 +63,9 @@ private:
   [[nodiscard]] status read_limits();
   [[nodiscard]] status read_tls();
   [[nodiscard]] status read_access();
+  [[nodiscard]] status read_security();
   [[nodiscard]] status read_origins();
+  [[nodiscard]] status read_allowed_hosts();
   void read_flag(const std::string& path, bool& out) const;
 
   [[nodiscard]] status read_duration(const std::string& path, duration least, duration most,

@@ -131,7 +131,7 @@ data_directory::opened data_directory::open(const fs::path& path, const std::str
   auto strange = found;
   if (result->stored_format() == 1)
     strange.erase("lock");
-  for (const auto* own : {identity_file, "journal", "state", "shards", "handler-notes"})
+  for (const auto* own : {identity_file, "journal", "state", "shards", "handler-notes", access_request_file})
     strange.erase(own);
   // States that were set aside, for people to look at, and what was written down for them.
   std::erase_if(strange, [](const std::string& name) {

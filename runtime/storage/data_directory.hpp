@@ -24,6 +24,8 @@ namespace quorate {
 /// start which cannot get what else it needs has changed nothing.
 class data_directory {
 public:
+  static constexpr const char* access_request_file = "recover-access";  ///< see access_recovery.hpp
+
   static constexpr std::uint32_t format = 2;  ///< of the whole directory
   using opened = std::variant<std::unique_ptr<data_directory>, failure>;
 

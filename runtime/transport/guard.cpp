@@ -143,16 +143,19 @@ transport_guard::vouch(const caf::node_id& node, peer_standing standing, std::st
   return nullptr;
 }
 
+certificate_facts transport_guard::certificate_of(const caf::node_id& node) {
+  const std::lock_guard lock{mutex_};
+  const auto found = speakers_.find(wire_text(node));
+  const auto who = found == speakers_.end() ? nullptr : found->second.lock();
+  return who ? who->certificate : certificate_facts{};
+}
+
 std::optional<std::string> transport_guard::principal_of(const caf::node_id& node) {
   const std::lock_guard lock{mutex_};
   const auto found = speakers_.find(wire_text(node));
   if (const auto who = found == speakers_.end() ? nullptr : found->second.lock())
     return who->principal;
   return proven_ ? std::nullopt : std::optional{std::string{}};
-}
-
-bool transport_guard::is_local(const caf::node_id& node) {
-  return is_loopback(address_of(node));
 }
 
 std::string transport_guard::address_of(const caf::node_id& node) {
@@ -210,9 +213,11 @@ void transport_guard::forget(guarded_scribe& scribe) {
 }
 
 std::shared_ptr<transport_guard::speaker>
-transport_guard::speaks(guarded_scribe& scribe, const std::string& node, std::string_view principal) {
+transport_guard::speaks(guarded_scribe& scribe, const std::string& node, const byte_stream& stream) {
+  const auto principal = stream.principal();
   auto made = std::make_shared<speaker>();
   made->principal = principal;
+  made->certificate = stream.certificate();
   made->scribe = &scribe;
   made->address = scribe.address();
   caf::binary_deserializer source{nullptr, node.data(), node.size()};

@@ -76,9 +76,7 @@ public:
 
   /// Who has proven to speak for this node: "node/n2"; empty where nobody is asked to; nothing where his connection has ended.
   [[nodiscard]] std::optional<std::string> principal_of(const caf::node_id& node);
-
-  /// Whether this process is connected from a loopback address. From any thread.
-  [[nodiscard]] bool is_local(const caf::node_id& node);
+  [[nodiscard]] certificate_facts certificate_of(const caf::node_id& node);
 
   /// The IP address from which this process is connected; empty if it is not. From any thread.
   [[nodiscard]] std::string address_of(const caf::node_id& node);
@@ -119,13 +117,14 @@ private:
   struct speaker {
     caf::node_id node;
     std::string address;
-    std::string principal;             ///< see byte_stream
+    std::string principal;  ///< see byte_stream
+    certificate_facts certificate;
     guarded_scribe* scribe = nullptr;  ///< of which this is a part; for CAF's network thread
     std::atomic<peer_standing> standing{peer_standing::unidentified};
     std::shared_ptr<connection_account> account = std::make_shared<connection_account>();
   };
   [[nodiscard]] std::shared_ptr<speaker> speaks(guarded_scribe& scribe, const std::string& node,
-                                                std::string_view principal);
+                                                const byte_stream& stream);
   void silence(const std::string& node, const speaker& who);
   [[nodiscard]] bool is_connected(caf::io::abstract_broker* broker, const std::string& node);
 

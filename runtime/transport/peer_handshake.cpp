@@ -23,6 +23,8 @@ constexpr std::uint64_t quick_hello_rounds = 6;
 constexpr std::uint64_t rounds_per_slow_hello = 8;
 // A slower handshake has waited for something else than the network.
 constexpr duration handshake_round_trip_max = std::chrono::seconds{1};
+// More than the longest pause between hellos.
+constexpr duration member_silence_max = std::chrono::seconds{5};
 constexpr std::size_t refusals_max = 100;  // different ones remembered, so that nobody fills our memory
 
 template <class Message>
@@ -55,7 +57,9 @@ own_peer_handshake_actor::behavior_type peer_handshake::make_behavior() {
         if (!shared_->setup.serves_clients)
           return warn_once("ignoring a C++ client: in etcd mode, the peer port serves only peers");
         auto hello = msg;
-        hello.remote = !msg.answerer || !shared_->guard->is_local(msg.answerer->node());
+        // First, so that a connection that ends in between leaves the client without a name.
+        if (msg.answerer)
+          hello.certificate_issued_ms = shared_->guard->certificate_of(msg.answerer->node()).issued_ms;
         hello.address = msg.answerer ? shared_->guard->address_of(msg.answerer->node()) : std::string{};
         if (msg.answerer)
           hello.principal = shared_->guard->principal_of(msg.answerer->node()).value_or("");
@@ -177,6 +181,13 @@ void peer_handshake::on(const peer_hello& msg) {
         msg, "it is not in this node's config file (cluster.nodes) and has not joined; start it with --join");
   const auto node = *expected;
   const auto found = peers_.find(node);
+  const auto has_cluster = s.has_cluster && s.has_cluster(msg.history);
+  if (const auto seen_at = found != peers_.end() && found->second.disk != msg.disk
+                               ? found->second.member_seen_at
+                               : std::nullopt;
+      seen_at && !has_cluster && account_now() - *seen_at < member_silence_max)
+    return refuse(msg,
+                  "it has an empty data directory, and another process runs as that node; stop one of them");
   // An earlier process's last words, or a data directory that was put back from a copy: it has forgotten
   // votes.
   if (const auto newest = newest_.find(node);
@@ -208,6 +219,7 @@ void peer_handshake::on(const peer_hello& msg) {
                        "connected to " + msg.name + " (boot " + std::to_string(msg.boot.value) +
                            "), peer protocol " + std::to_string(*version));
   }
+  peers_[node].member_seen_at = has_cluster ? std::optional{account_now()} : std::nullopt;
   if (!msg.answer)
     send_hello(msg.handshake, msg.disk, true);
   if (fresh || !msg.answer)

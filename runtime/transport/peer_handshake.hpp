@@ -116,6 +116,8 @@ private:
     duration idle{};           ///< since the last message between roles
     /// When its first hello was answered; it responds with its roles.
     std::optional<time_point> answered_at = std::nullopt;
+    /// When its last hello has come, unless it had no cluster then.
+    std::optional<time_point> member_seen_at = std::nullopt;
   };
 
   void on(const peer_hello& msg);

@@ -282,7 +282,7 @@ bool guarded_scribe::finish(incoming_frame& frame, caf::execution_unit* context)
   }
   const auto from = speaker_ ? std::string{} : address();
   if (!speaker_) {
-    speaker_ = guard_->speaks(*this, parties_.peer, bytes_->principal());
+    speaker_ = guard_->speaks(*this, parties_.peer, *bytes_);
     static_cast<read_ahead&>(*bytes_).begin();
   }
   const auto ok = hand_over(frame, context);

@@ -70,6 +70,8 @@ struct transport_setup {
   std::function<std::optional<node_id>(const std::string& history)> id_if_ahead = {};
   /// Optional: the ID among `others` of a peer with this history, if it is listed there under another name.
   std::function<std::optional<node_id>(const std::string& history)> id_if_renamed = {};
+  /// Whether the peer with this history belongs to a cluster.
+  std::function<bool(const std::string& history)> has_cluster = {};
   /// Optional: replaces `streams` for one attempt to dial a peer. Attempts count from 0 in each outage.
   std::function<stream_factory(const std::string& name, std::uint64_t attempt)> streams_to = {};
   bool opens_port = true;  ///< false: it accepts only on the sockets that it is given

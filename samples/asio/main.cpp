@@ -33,9 +33,7 @@ asio::awaitable<Value> response_to(Start start) {
   };
   auto result = co_await asio::async_initiate<const asio::use_awaitable_t<>, void(answer)>(
       initiate, asio::use_awaitable);
-  if (!result.ok())
-    throw std::runtime_error{result.why};
-  co_return std::move(result.value);
+  co_return std::move(result.value());
 }
 
 asio::awaitable<void> write_and_read(quorate::kv& store, std::string key) {

@@ -7,5 +7,5 @@ cat <<'END'
 # Generated from the Helm chart by samples/cloud/manifest.sh; do not edit. See docs/operations/kubernetes.md.
 END
 # "demo" is the name in the volumes of earlier manifests.
-helm template quorate "$(dirname "$0")/chart" --set clusterName=demo,plainManifest=true,drain.when=never "$@" |
+helm template quorate "$(dirname "$0")/chart" --set clusterName=demo,plainManifest=true,backup.target=/backups,drain.when=never "$@" |
   sed '/^ *$/d'

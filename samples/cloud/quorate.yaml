@@ -35,7 +35,7 @@ data:
   cluster.conf: |
     cluster {
       name = "demo"
-      nodes = { count = 3, etcd = "0.0.0.0:2379", host = "{name}.quorate.${POD_NAMESPACE}.svc.cluster.local", http = "0.0.0.0:8101", listen = "0.0.0.0:7101", name = "quorate-{i}", port = 7101, voters = 3 }
+      nodes = { count = 3, etcd = "0.0.0.0:2379", host = "{name}.quorate.${POD_NAMESPACE}.svc.cluster.local", http = "0.0.0.0:8101", listen = "0.0.0.0:7101", name = "quorate-{i}", port = 7101, voters = 3, zone = "${ZONE}" }
       observe = { shutdown-delay = 5s }
       protocol = "mencius"
       replace_empty = true
@@ -145,7 +145,7 @@ spec:
         app.kubernetes.io/name: quorate
       annotations:
         # A changed configuration restarts the nodes, except for their count.
-        checksum/config: "9b7acaacda614a824e8d5f3efe89debe3ce215a7f5dfaf215bb8fe6a0568bf37"
+        checksum/config: "14dff8c8245aee0c03bfcb387811d568d6f21b9781d35ab3b6a364cc060b48bb"
     spec:
       enableServiceLinks: false
       securityContext:
@@ -160,9 +160,7 @@ spec:
       terminationGracePeriodSeconds: 35
       affinity:
         podAntiAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm: { topologyKey: kubernetes.io/hostname, labelSelector: { matchLabels: { app: "quorate" } } }
+          requiredDuringSchedulingIgnoredDuringExecution: [{ topologyKey: kubernetes.io/hostname, labelSelector: { matchLabels: { app: "quorate" } } }]
       topologySpreadConstraints:
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
@@ -180,6 +178,8 @@ spec:
           env:
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: POD_NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
+            - { name: ZONE, valueFrom: { fieldRef: { fieldPath: "spec.nodeName" } } }
+            - { name: QUORATE_LEVEL_DELAY, value: "24h" }
           ports:
             - { name: nodes, containerPort: 7101 }
             - { name: http, containerPort: 8101 }
@@ -220,7 +220,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: "quorate-users-636974b1"
+  name: "quorate-users-59a7d96b"
   labels:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/instance: "quorate"
@@ -256,23 +256,14 @@ spec:
           args: ["--endpoints=quorate-clients:8101", --identity=/identity/admin, health, --live, --wait=1d]
           volumeMounts: [{ name: identity, mountPath: /identity }]
       containers:
-        - name: add-backup
+        - name: users
           image: "localhost/quorate:0.7.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
           resources: {"limits":{"memory":"512Mi"},"requests":{"cpu":"50m","memory":"64Mi"}}
           command: [/usr/bin/quorate, --timeout=30s]
-          args: ["--endpoints=quorate-clients:8101", --identity=/identity/admin, user, add, "backup", --if-absent, "--role=backup"]
-          volumeMounts: [{ name: identity, mountPath: /identity }]
-        - name: add-metrics
-          image: "localhost/quorate:0.7.0"
-          imagePullPolicy: IfNotPresent
-          terminationMessagePolicy: FallbackToLogsOnError
-          securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
-          resources: {"limits":{"memory":"512Mi"},"requests":{"cpu":"50m","memory":"64Mi"}}
-          command: [/usr/bin/quorate, --timeout=30s]
-          args: ["--endpoints=quorate-clients:8101", --identity=/identity/admin, user, add, "metrics", --if-absent, "--role=observer"]
+          args: ["--endpoints=quorate-clients:8101", --identity=/identity/admin, user, sync, chart-user, "backup=backup", "metrics=observer"]
           volumeMounts: [{ name: identity, mountPath: /identity }]
       volumes:
         - name: identity

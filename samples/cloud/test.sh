@@ -105,7 +105,8 @@ ask put greeting hello >/dev/null
 "$root/usr/bin/quorate" cert --dir="$root/etc/quorate/certs" user demo backup >/dev/null
 ask user add backup --role=backup >/dev/null
 sed -nE "s#=/(usr|etc|var)/#=$root/\1/#; s/:8101/:${ports[1]}/; s/^Environment=/export /p; s/^ExecStart=//p" \
-  "$root/usr/lib/systemd/system/quorate-backup.service" | env -i sh -e >/dev/null || fail "the backup unit's command fails"
+  "$root/usr/lib/systemd/system/quorate-backup.service" | env -i BACKUP_TARGET="$root/var/lib/quorate-backups" sh -e >/dev/null ||
+  fail "the backup unit's command fails"
 ask backup verify "$root/var/lib/quorate-backups" >/dev/null || fail "the backup unit has left no valid backup"
 
 cp "$conf" "$place/before"

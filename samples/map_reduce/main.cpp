@@ -131,14 +131,12 @@ bool erase_in_steps(kv& store, const kv_txn& guard, const std::string& prefix) {
   range.set_limit(16);
   for (;;) {
     const auto page = store.read(range);
-    if (!page.ok())
-      throw std::runtime_error{page.why};
     auto step = guard;
-    for (const auto& entry : page.value.entries())
+    for (const auto& entry : page.value().entries())
       step.erase(entry.key());
     if (!store.commit(step).succeeded())
       return false;
-    if (!page.value.more())
+    if (!page.value().more())
       return true;
   }
 }

@@ -59,6 +59,7 @@ _log = logging.getLogger("quorate")
 _FROM_ENVIRONMENT: Any = object()
 _STREAM_SILENCE_SECONDS = 20  # A node writes to an idle stream at least every 15 s.
 _BUILT_IN = {"X-Quorate-Endpoint": "built-in"}  # Passes by a custom endpoint of the same path.
+_AUTOMATIC_KEY = "quorate-auto:"  # Begins an idempotency key that only this client's retries use.
 _SHARDS_MAX = 1024
 _WATCH_QUEUE_MAX = 64  # The revisions that a watch of a keyspace reads ahead, beside one for each shard.
 _LOCK_CHECK_SECONDS = 0.25
@@ -233,6 +234,61 @@ def _read_identity(identity: str, with_token: bool) -> dict[str, str]:
     return {**options, "cert": identity + ".pem", "key": identity + ".key"}
 
 
+def _credential(value: str | None, name: str) -> str | None:
+    """A setting that was made from an unset variable must not fall back to another credential."""
+    if value == "":
+        raise ValueError(f"{name} is empty; give it a value, or leave it out")
+    return value
+
+
+def _der_elements(content: bytes) -> list[tuple[int, bytes]]:
+    """Splits DER into tags and contents."""
+    elements, at = [], 0
+    while at < len(content):
+        tag, size, at = content[at], content[at + 1], at + 2
+        if size > 0x7F:
+            size, at = int.from_bytes(content[at:at + size - 0x80], "big"), at + size - 0x80
+        elements.append((tag, content[at:at + size]))
+        at += size
+    return elements
+
+
+def _signed_fields(der: bytes) -> list[tuple[int, bytes]]:
+    """Returns the fields of a certificate or a revocation list (RFC 5280)."""
+    return _der_elements(_der_elements(_der_elements(der)[0][1])[0][1])
+
+
+def _revoked_certificates(path: str) -> set[tuple[bytes, bytes]]:
+    """Returns the issuers and serial numbers in a file of revocation lists.
+
+    The ssl module can only demand a current list of every CA, which would lock clients out.
+    """
+    revoked: set[tuple[bytes, bytes]] = set()
+    lists = re.findall(rb"-----BEGIN X509 CRL-----(.*?)-----END", _read_bytes(path), re.DOTALL)
+    if not lists:
+        raise ValueError(f"{path} contains no revocation list in PEM format")
+    try:
+        for text in lists:
+            fields = _signed_fields(base64.b64decode(text))
+            _, issuer, *entries = (content for tag, content in fields if tag == 0x30)
+            for _, entry in _der_elements(b"".join(entries)):
+                revoked.add((issuer, _der_elements(entry)[0][1]))
+    except (IndexError, ValueError):
+        raise ValueError(f"{path} contains a revocation list that cannot be read") from None
+    return revoked
+
+
+def _check_not_revoked(connection: Any, revoked: set[tuple[bytes, bytes]]) -> None:
+    """Raises SSLCertVerificationError. Python shows a whole chain only from 3.13 on."""
+    whole_chain = getattr(connection, "get_verified_chain", None)
+    for der in whole_chain() if whole_chain else [connection.getpeercert(True)]:
+        serial, _, issuer, *_ = (content for tag, content in _signed_fields(der) if tag != 0xA0)
+        if (issuer, serial) in revoked:
+            error = ssl.SSLCertVerificationError()
+            error.verify_message = "certificate revoked"
+            raise error
+
+
 def _tls_context(ca: str | None, certificate: str | None, key: str | None,
                  crl: str | None = None) -> ssl.SSLContext:
     for path in filter(None, (ca, certificate, key, crl)):
@@ -260,6 +316,42 @@ def _tls_context(ca: str | None, certificate: str | None, key: str | None,
             raise ValueError(f"{certificate} and {key or certificate} are not a certificate and its "
                              f"unencrypted key in PEM format: {error.reason or error}") from None
     return context
+
+
+def _automatic_key(made: float | None = None) -> str:
+    """The cluster refuses a copy that is older than its memory. A time of 0 turns that check off."""
+    return f"{_AUTOMATIC_KEY}{round(1000 * (time.time() if made is None else made))}:{uuid.uuid4().hex}"
+
+
+def _is_new_automatic_key(key: str) -> bool:
+    """False for one that an earlier call may have sent, such as that of `Pending`."""
+    made = re.match(_AUTOMATIC_KEY + r"(\d+):", key)
+    return made is not None and abs(time.time() - int(made[1]) / 1000) < 1
+
+
+class _ClusterPin:
+    """Keeps a client and its copies with the cluster that has answered first.
+
+    A restored copy has the same cluster ID and another lineage. The client follows that only at an endpoint
+    that has served the earlier one, because then the cluster was recovered in place.
+    """
+
+    def __init__(self) -> None:
+        self.identity = "*"
+        self.foreign: set[str] = set()  # The endpoints that have last answered for another cluster.
+        self._served_by: set[str] = set()
+        self._lock = threading.Lock()
+
+    def note(self, node: str, identity: str) -> None:
+        with self._lock:
+            is_recovery = node in self._served_by and identity.split("-")[0] == self.identity.split("-")[0]
+            if identity != self.identity and (self.identity == "*" or is_recovery):
+                self.identity, self._served_by = identity, set()
+            if identity == self.identity:
+                self._served_by.add(node)
+                self.foreign.discard(node)
+            else:
+                self.foreign.add(node)
 
 
 def _split_endpoint(text: str) -> tuple[str, str, int]:
@@ -427,7 +519,7 @@ class _Store(abc.ABC):
     def keys(self, prefix: str | bytes = "") -> Iterator[tuple[str | bytes, str | bytes]]:
         """Yields the keys and values of one revision, in order.
 
-        In a keyspace, a prefix without a whole tag merges all shards, which have no common revision.
+        In a keyspace, a prefix without a whole tag merges all shards, each at a revision of its own.
         """
         after = ""
         while after is not None:
@@ -528,15 +620,21 @@ class Cluster(_Store):
         self._streamed = False  # Whether a node has accepted this copy's watch.
         self._waits: dict[object, _Wait] = {}  # The pending ones, by their calls' arguments.
 
+        self._pin = _ClusterPin()
+
+        for name, value in ("config", config), ("token", token), ("token_file", token_file):
+            _credential(value, name)
         if identity is _FROM_ENVIRONMENT:
-            identity = None if config else os.environ.get("QUORATE_IDENTITY")
+            identity = None if config else _credential(os.environ.get("QUORATE_IDENTITY"), "QUORATE_IDENTITY")
             # The shell's other variables must not turn a program with an identity into another user.
             if not identity:
-                config = config or os.environ.get("QUORATE_CURL_CONF")
-                token_file = token_file or os.environ.get("QUORATE_TOKEN_FILE")
-        options = _read_curl_config(config) if config else {}
-        if identity and not config:
-            options = _read_identity(identity, with_token=bool(token or token_file))
+                config = config or _credential(os.environ.get("QUORATE_CURL_CONF"), "QUORATE_CURL_CONF")
+                token_file = token_file or _credential(os.environ.get("QUORATE_TOKEN_FILE"),
+                                                       "QUORATE_TOKEN_FILE")
+        if _credential(identity, "identity"):
+            options = _read_identity(str(identity), with_token=bool(token or token_file))
+        else:
+            options = _read_curl_config(config) if config else {}
         self.token = token or (_read_token(token_file) if token_file else options.get("oauth2-bearer"))
         if self.token and not re.fullmatch(r"\s*[!-~]+\s*", self.token):
             raise ValueError("the token contains spaces or characters that are not ASCII")
@@ -546,6 +644,10 @@ class Cluster(_Store):
         endpoints = [_split_endpoint(node) for node in self.nodes]
         self._tls_by_default = bool(options.get("cacert") or certificate)
         self.tls = None
+        # A list that the options name is checked as curl does.
+        beside = os.path.join(os.path.dirname(options.get("cacert", "")), "crl.pem")
+        has_default_list = "cacert" in options and "crlfile" not in options and os.path.exists(beside)
+        self._revoked = _revoked_certificates(beside) if has_default_list else set()
         if self._tls_by_default or any(scheme == "https" for scheme, _, _ in endpoints):
             key = options.get("key") if certificate else None
             self.tls = _tls_context(options.get("cacert"), certificate, key, options.get("crlfile"))
@@ -596,11 +698,17 @@ class Cluster(_Store):
         else:
             self.open = http.client.HTTPConnection(host, port, timeout=seconds)
         self.open.connect()
+        if self._revoked and self._uses_tls(scheme):
+            try:
+                _check_not_revoked(self.open.sock, self._revoked)
+            except BaseException:
+                self.close()
+                raise
         return self.open
 
     def _send(self, connection: http.client.HTTPConnection, method: str, path: str, body: bytes | None,
               fields: Mapping[str, str]) -> http.client.HTTPResponse:
-        headers = dict(fields)
+        headers = {"User-Agent": "quorate-python", "X-Quorate-Cluster": self._pin.identity, **fields}
         if self.token:
             headers["Authorization"] = "Bearer " + self.token.strip()
         elif self._password:
@@ -608,14 +716,17 @@ class Cluster(_Store):
         # A node that rejects a request early closes the connection, and its response says why.
         with contextlib.suppress(ConnectionError, ssl.SSLEOFError):
             connection.request(method, path, body, headers)
-        return connection.getresponse()
+        response = connection.getresponse()
+        if identity := response.getheader("X-Quorate-Cluster"):
+            self._pin.note(self.nodes[self.at], identity)
+        return response
 
     def ask(self, method: str, path: str, body: bytes | str | None = None,
             fields: Mapping[str, str] = {}) -> tuple[int, http.client.HTTPMessage, bytes]:
         """Sends a request to one node after another. Returns the final status, headers and body."""
         writes = method not in ("GET", "HEAD", "OPTIONS")
         if writes:
-            fields = {"Idempotency-Key": str(uuid.uuid4()), **fields}
+            fields = {"Idempotency-Key": _automatic_key(), **fields}
         return self._ask(method, path, body, fields, writes)
 
     def _ask(self, method: str, path: str, body: bytes | str | None, fields: Mapping[str, str],
@@ -628,6 +739,7 @@ class Cluster(_Store):
         reasons: dict[str, str] = {}
         rejected_by: set[str] = set()
         in_doubt = False
+        has_new_key = _is_new_automatic_key(fields.get("Idempotency-Key", ""))
         while True:
             node, sent = self.nodes[self.at], False
             try:
@@ -647,12 +759,20 @@ class Cluster(_Store):
             else:
                 error = _error_in(status, content) if status >= 300 else {}
                 reasons[node] = error.get("message", "")
-                if status not in (429, 500, 502, 503, 504):
+                if error.get("error") == "idempotency_expired" and has_new_key and not in_doubt:
+                    # This machine's clock is slow.
+                    fields, has_new_key = {**fields, "Idempotency-Key": _automatic_key(0)}, False
+                    continue
+                if error.get("error") == "wrong_cluster":
+                    if response.getheader("X-Quorate-Cluster") != self._pin.identity:
+                        rejected_by.add(node)
+                elif status not in (429, 500, 502, 503, 504):
                     if not (in_doubt and error) or error.get("error") in _STORED_ERRORS:
                         return status, response.headers, content
                     break  # This attempt was rejected, but an earlier one may have been executed.
                 # Only a node can promise that a request was not executed; a proxy cannot.
-                in_doubt = in_doubt or (writes and status != 429 and not (status == 503 and "error" in error))
+                promised = status == 429 or (status in (421, 503) and "error" in error)
+                in_doubt = in_doubt or (writes and not promised)
             self._next()
             if time.monotonic() >= deadline or rejected_by.issuperset(self.nodes):
                 break
@@ -722,7 +842,9 @@ class Cluster(_Store):
         with self, self._send(connection, "GET", path, None, {**_BUILT_IN, **fields}) as response:
             if response.status != 200:
                 error = _error_in(response.status, response.read())
-                if response.status < 500 and response.status not in (408, 429):
+                if self._pin.foreign.issuperset(self.nodes):  # What the stream waits for is gone.
+                    raise Refused(410, {**error, "error": "compacted"})
+                if response.status < 500 and response.status not in (408, 421, 429):
                     raise Refused(response.status, error)
                 raise Unreachable(error["message"])
             self._streamed = True
@@ -1153,7 +1275,8 @@ class Lock:
             lock = None
             try:
                 path = store._target(f"{store._path(name)}?lease={lease}")
-                token = cluster._json("PUT", path, value, {"If-None-Match": "*"})["revision"]
+                fields = {"If-None-Match": "*", "Content-Type": "text/plain;profile=lock"}
+                token = cluster._json("PUT", path, value, fields)["revision"]
                 # After a slow response, too little of the lease is left to renew it in time.
                 if _lease_clock() - granted_at < ttl / 2:
                     lock = cls(cluster._copy(), name, lease, token, ttl, granted_at, on_lost, store)
@@ -1254,7 +1377,8 @@ class Event:
     epoch: int = 0  # For a worker, a fencing token: it is greater for each later holder of the shard.
     attempt: int = 0  # Of a workflow's task, from 1. All attempts have the same `id`.
     task: str = ""  # The token under which a task's outcome is reported.
-    traceparent: str = ""  # The W3C header, if the event belongs to a trace. Pass it on to continue that.
+    traceparent: str = ""  # The W3C headers, if the event belongs to a trace. Pass them on to continue that.
+    tracestate: str = ""
 
     @property
     def name(self) -> str:
@@ -1323,11 +1447,12 @@ def _key_in(fields: Mapping[str, Any]) -> str | bytes | None:
 def _event_from(fields: Mapping[str, Any]) -> Event:
     return Event(fields["id"], fields["type"], _Store._text(fields, "body"), _key_in(fields),
                  fields["position"], fields["time_ms"], 0, fields.get("attempt", 0), fields.get("task", ""),
-                 fields.get("traceparent", ""))
+                 fields.get("traceparent", ""), fields.get("tracestate", ""))
 
 
-def _trace_header(traceparent: str | None) -> dict[str, str]:
-    return {"traceparent": traceparent} if traceparent else {}
+def _trace_headers(traceparent: str | None, tracestate: str | None) -> dict[str, str]:
+    given = {"traceparent": traceparent, "tracestate": tracestate}
+    return {name: value for name, value in given.items() if value}
 
 
 def _event_types(types: str | Iterable[str]) -> list[str]:
@@ -1394,14 +1519,14 @@ class Pool:
         self._cluster, self._used_at = cluster, -math.inf
 
     def call(self, message: str, body: Any = None, cancel: threading.Event | None = None, *,
-             traceparent: str | None = None) -> Any:
+             traceparent: str | None = None, tracestate: str | None = None) -> Any:
         """Returns the response of an instance. A handler's rejection raises Refused.
 
         The call runs at most once, and raises UnknownOutcome in doubt. An idempotent one is repeated if its
         node is lost. If another thread sets `cancel`, a call that has not started raises Refused with the
-        error "cancelled", and a running handler can see the request. `traceparent` is as for `Actor.call`.
+        error "cancelled", and a running handler can see the request. The trace is as for `Actor.call`.
         """
-        return self._call(message, body, "", cancel, _trace_header(traceparent))
+        return self._call(message, body, "", cancel, _trace_headers(traceparent, tracestate))
 
     def broadcast(self, message: str, body: Any = None,
                   cancel: threading.Event | None = None) -> dict[str, Any]:
@@ -1515,18 +1640,18 @@ class Actor:
         return f"{root}/actors/{_quote(self.name)}/{_quote(last)}" + (query and "?" + query)
 
     def call(self, message: str, body: Any = None, *, idempotency_key: str | None = None,
-             local: bool = False, traceparent: str | None = None) -> Any:
+             local: bool = False, traceparent: str | None = None, tracestate: str | None = None) -> Any:
         """Sends a command or a query, and returns the response. A handler's rejection raises Refused (412).
 
         idempotency_key: Makes it safe to repeat this call, even from another process.
         local: Answers a query from one node's state, which may be stale.
-        traceparent: The W3C header of a trace that the call continues, such as `Event.traceparent`.
+        traceparent, tracestate: The W3C headers of a trace that the call continues, as in an `Event`.
         """
         self._look_up()
         path = self._path(message, {"consistency": "local" if local else None})
         writes = message not in (self._queries or ())
-        fields = {"Idempotency-Key": idempotency_key or str(uuid.uuid4())} if writes else {}
-        fields.update(_trace_header(traceparent))
+        fields = {"Idempotency-Key": idempotency_key or _automatic_key()} if writes else {}
+        fields.update(_trace_headers(traceparent, tracestate))
         text = _message_json({} if body is None else body)
         response = self._cluster._ask("POST", path, text, {**_BUILT_IN, **fields}, writes)
         return self._cluster._parse(response, writes)
@@ -1538,7 +1663,7 @@ class Actor:
         Raises Pending if the command was executed, but no event has arrived after `timeout` seconds.
         """
         types, deadline = _event_types(wait_for), time.monotonic() + timeout
-        key, text = idempotency_key or str(uuid.uuid4()), _message_json({} if body is None else body)
+        key, text = idempotency_key or _automatic_key(), _message_json({} if body is None else body)
         self._look_up()
         cluster, path = self._cluster, self._path(message, {"wait_for": ",".join(types)})
         # A repeated command would be executed again once a busy group has forgotten its key.
@@ -1726,16 +1851,18 @@ class Workflow:
     def _described(run: Mapping[str, Any]) -> dict[str, Any]:
         return {name: value for name, value in run.items() if name != "key_base64"} | {"key": _key_in(run)}
 
-    def start(self, body: Any, *, traceparent: str | None = None) -> bool:
+    def start(self, body: Any, *, traceparent: str | None = None, tracestate: str | None = None) -> bool:
         """Starts a run with this input unless its key has one, and returns whether it did.
 
-        traceparent: As for `Actor.call`.
+        traceparent, tracestate: As for `Actor.call`.
         """
-        answer = self._cluster._json("POST", self._path(""), _message_json(body), _trace_header(traceparent))
+        trace = _trace_headers(traceparent, tracestate)
+        answer = self._cluster._json("POST", self._path(""), _message_json(body), trace)
         return bool(answer["started"])
 
     def signal(self, message: str, body: Any, *, idempotency_key: str | None = None, start: Any = None,
-               timeout: float | None = None, traceparent: str | None = None) -> Any:
+               timeout: float | None = None, traceparent: str | None = None,
+               tracestate: str | None = None) -> Any:
         """Sends a signal, and returns the run's response if the signal has one, or else None.
 
         Raises Refused (412) if its key has no run, that has ended, or it rejects the signal.
@@ -1743,7 +1870,7 @@ class Workflow:
         idempotency_key: Makes it safe to repeat this call, which then gets the same response.
         start: An input that starts the run in the same request, unless the key has one.
         timeout: Seconds after which Pending is raised. Default: 30, or the cluster's timeout if longer.
-        traceparent: As for `Actor.call`.
+        traceparent, tracestate: As for `Actor.call`.
         """
         cluster, usual_timeout = self._cluster, self._cluster.timeout
         timeout = max(_RESPONSE_SECONDS, usual_timeout) if timeout is None else timeout
@@ -1751,7 +1878,8 @@ class Workflow:
             raise ValueError(f"timeout is {timeout!r}; it must be a number of seconds")
         path = self._path("/signals/" + _quote(message), start=None if start is None else "true")
         text = _message_json(body if start is None else {"input": start, "signal": body})
-        sent = _SentSignal(cluster, message, path, text, idempotency_key or str(uuid.uuid4()), traceparent)
+        sent = _SentSignal(cluster, message, path, text, idempotency_key or _automatic_key(),
+                           _trace_headers(traceparent, tracestate))
         deadline = time.monotonic() + timeout
         cluster.timeout = min(usual_timeout, max(timeout, _WAIT_SECONDS_MIN))
         try:
@@ -1822,20 +1950,27 @@ class Workflow:
         """Erases an ended run, so that its key can start again, and returns it as it was. Needs `admin`."""
         return self._described(self._cluster._json("POST", self._run_path("/erase", key)))
 
-    def cancel_all(self, status: str | Iterable[str] = ("running", "stopped"), prefix: str | bytes = "", *,
-                   reason: str = "") -> int:
-        """Cancels the runs with this status and prefix one by one, and returns their number."""
+    def cancel_all(self, status: str | Iterable[str] = ("running", "stopped"),
+                   prefix: str | bytes | None = None, *, reason: str = "") -> int:
+        """Cancels the runs with this status and prefix one by one, and returns their number.
+
+        An empty prefix raises ValueError. Leave it out to select all keys.
+        """
         return self._control_all(status, prefix, lambda key: self.cancel(key, reason))
 
-    def retry_all(self, status: str | Iterable[str] = "stopped", prefix: str | bytes = "", *,
+    def retry_all(self, status: str | Iterable[str] = "stopped", prefix: str | bytes | None = None, *,
                   resend: bool = False) -> int:
         """The same for `retry`."""
         return self._control_all(status, prefix, lambda key: self.retry(key, resend=resend))
 
-    def _control_all(self, status: str | Iterable[str], prefix: str | bytes,
+    def _control_all(self, status: str | Iterable[str], prefix: str | bytes | None,
                      control: Callable[[str | bytes], object]) -> int:
+        if prefix in ("", b""):
+            raise ValueError("the prefix is empty; leave it out to select all runs")
+        if not (status := status if isinstance(status, str) else ",".join(status)):
+            raise ValueError('the status is empty; name one, such as "running"')
         accepted = 0
-        for run in self.runs(status, prefix):
+        for run in self.runs(status, prefix or ""):
             try:
                 control(run["key"])
                 accepted += 1
@@ -1891,10 +2026,10 @@ class _SentSignal:
     path: str
     text: str
     idempotency_key: str
-    traceparent: str | None = None
+    trace: Mapping[str, str]
 
     def post(self, cluster: Cluster) -> Any:
-        fields = {"Idempotency-Key": self.idempotency_key, **_trace_header(self.traceparent)}
+        fields = {"Idempotency-Key": self.idempotency_key, **self.trace}
         return cluster._json("POST", self.path, self.text, fields)
 
     def await_response(self, answer: Mapping[str, Any], deadline: float) -> Any:

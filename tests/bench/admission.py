@@ -49,7 +49,7 @@ def call_frames(stream: int, path: str, body: bytes, last: bool) -> bytes:
 
 
 def post(path: str, body: bytes, length: int | None = None) -> bytes:
-    return f"POST {path} HTTP/1.1\r\nHost: n\r\nContent-Length: {length or len(body)}\r\n\r\n".encode() + body
+    return f"POST {path} HTTP/1.1\r\nHost: localhost\r\nContent-Length: {length or len(body)}\r\n\r\n".encode() + body
 
 
 class Floods:
@@ -116,7 +116,7 @@ class Floods:
     def wrong_logins(self) -> None:
         login = b'{"name":"nobody%d","password":"wrong-password"}' % next(self.logins)
         self.exchange(self.node.etcd_port, post("/v3/auth/authenticate", login))
-        basic = b"GET /kv/a HTTP/1.1\r\nHost: n\r\nAuthorization: Basic bm9ib2R5OndyaW5n\r\n\r\n"
+        basic = b"GET /kv/a HTTP/1.1\r\nHost: localhost\r\nAuthorization: Basic bm9ib2R5OndyaW5n\r\n\r\n"
         self.exchange(self.node.http_port, basic)
 
     def run(self, names: list[str]) -> None:

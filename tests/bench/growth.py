@@ -43,7 +43,7 @@ class Server:
 
     def pipeline(self, requests: Iterable[tuple[str, str]]) -> None:
         """Sends pairs of a request line and a body on one connection. All must succeed."""
-        texts = [f"{line}?timeout_ms=60000 HTTP/1.1\r\nHost: n\r\nContent-Length: {len(body)}\r\n\r\n{body}"
+        texts = [f"{line}?timeout_ms=60000 HTTP/1.1\r\nHost: localhost\r\nContent-Length: {len(body)}\r\n\r\n{body}"
                  for line, body in requests]
         with self.connect() as connection, connection.makefile("rb") as responses:
             for first in range(0, len(texts), PIPELINED):
@@ -210,7 +210,7 @@ def peak_growth_mib(target: str, watchers: int) -> float:
             watcher.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 2048)
             watcher.settimeout(TIMEOUT_SECONDS)
             watcher.connect(("127.0.0.1", server.node.http_port))
-            watcher.sendall(f"GET {target} HTTP/1.1\r\nHost: n\r\n\r\n".encode())
+            watcher.sendall(f"GET {target} HTTP/1.1\r\nHost: localhost\r\n\r\n".encode())
             assert watcher.recv(12) == b"HTTP/1.1 200"
         for _ in range(2):
             if target.startswith("/log"):

@@ -24,6 +24,7 @@ EVERYTHING = {
 
 
 def settings(values: dict[str, Any]) -> list[str]:
+    values = {"backup.target": "/backups"} | values
     return [f"--set-json={key}={json.dumps(value)}" for key, value in values.items()]
 
 
@@ -44,7 +45,8 @@ def jobs_in(phase: str, objects: dict[str, Any]) -> list[str]:
 
 def s3_pods(values: dict[str, Any]) -> list[dict[str, Any]]:
     """Returns the pod specs of the nodes, the backup job and the restore job."""
-    pods = pod_templates(render({"backup.target": "s3://b/p", "restore.source": "s3://b/p"} | values))
+    in_s3 = {"backup.target": "s3://b/p", "backup.unencrypted": True, "restore.source": "s3://b/p"}
+    pods = pod_templates(render(in_s3 | values))
     found = [pod["spec"] for pod in pods.values() if "s3://b/p" in json.dumps(pod)]
     assert len(found) == 3
     return found
@@ -176,6 +178,20 @@ class ChartTest(unittest.TestCase):
             self.assertIn("topology.kubernetes.io/zone", str(variables(pod["spec"])["ZONE"]))
             self.assertEqual(pod, pod_templates(render(values | {"replicaCount": 6}))["StatefulSet/quorate"])
 
+    def test_by_default_each_node_has_a_machine_which_is_its_zone(self) -> None:
+        pod = pod_templates(render({}))["StatefulSet/quorate"]["spec"]
+        self.assertIn("requiredDuringSchedulingIgnoredDuringExecution", pod["affinity"]["podAntiAffinity"])
+        self.assertIn("spec.nodeName", str(variables(pod)["ZONE"]))
+
+    def test_an_upgrade_keeps_the_volume_for_backups(self) -> None:
+        self.assertIn("PersistentVolumeClaim/quorate-backups", render({"backup.target": ""}, "--is-upgrade"))
+
+    def test_one_command_sets_all_users_and_adoption_is_asked_for(self) -> None:
+        values = {"users.shop": ["writer", "observer"], "restore.source": "/backups"}
+        self.assertRegex(json.dumps(render(values)), '"user", "sync", "chart-user", .*"shop=writer,observer"')
+        self.assertNotIn("adopt", jobs_in("Sync", render(values)))
+        self.assertIn("adopt", jobs_in("Sync", render(values | {"restore.adopt": True})))
+
     def test_reused_values_may_lack_the_newer_keys(self) -> None:
         missing = dict.fromkeys(["serviceAccount", "extraEnv", "extraEnvFrom", "zones.separateVoters",
                                  "backup.s3.audience", "backup.s3.credentialsFileSecret"])
@@ -189,7 +205,8 @@ class ChartTest(unittest.TestCase):
     def test_wrong_values_are_refused_by_name(self) -> None:
         for key, value, named in [("replicas", 5, "replicas"), ("replicaCount", 0, "replicaCount"),
                                   ("forceNewEpoch", "yes", "forceNewEpoch"), ("users.ca", [], "users/ca"),
-                                  ("backup.target", "s3://b", "backup.s3.credentialsSecret"),
+                                  ("backup.target", "s3://b", "backup.keySecret"),
+                                  ("backup.target", "", "set backup.target"),
                                   ("extraEnv", [{"name": "A", "value": 1}], "extraEnv"),
                                   ("fullnameOverride", "a" * 33, "fullnameOverride")]:
             done = attempt("helm", "template", CHART, *settings({key: value}))

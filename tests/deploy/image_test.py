@@ -25,8 +25,9 @@ class ImageTest(unittest.TestCase):
         wait_until(name, lambda: process.poll() is not None or attempt(*probe).returncode == 0)
         self.assertIsNone(process.poll(), Path(f"{name}.log").read_text())
 
-    def client(self, *words: str) -> list[str]:
-        return self.image.command(["quorate", "--timeout=90s", "--endpoints=127.0.0.1:8101", *words], [])
+    def client(self, data: Path, *words: str) -> list[str]:
+        """Like `docker exec`, the command sees the node's volume."""
+        return self.image.command(["quorate", "--timeout=90s", *words], [(data, "/data", "ro")])
 
     def test_it_is_small_and_has_roots_and_licences(self) -> None:
         print(f"{self.image.bytes / 1e6:.1f} MB ", end="")
@@ -41,12 +42,13 @@ class ImageTest(unittest.TestCase):
         words = self.image.config["Entrypoint"] + self.image.config["Cmd"]
         for starts in (1, 2):
             node = self.start("standalone", self.image.command(words, [(data, "/data", "rw")]))
-            self.wait_for_probe("standalone", node, self.client("health"))
-            self.assertEqual(output(*self.client("incr", "starts")), f"{starts}\n")
+            self.wait_for_probe("standalone", node, self.client(data, "health"))
+            self.assertEqual(output(*self.client(data, "incr", "starts")), f"{starts}\n")
+            anonymous = output("curl", "--silent", "--insecure", "https://127.0.0.1:8101/kv/starts")
+            self.assertIn("unauthenticated", anonymous)
             node.terminate()
             self.assertEqual(node.wait(TIMEOUT_SECONDS), 0)
         self.assertEqual((data / "node").stat().st_uid, 900)
-        self.assertRegex(Path("standalone.log").read_text(), " W .*can read and write all data")
 
     def test_a_new_project_takes_the_place_of_node_runtime(self) -> None:
         starter = image.Image(image.build_starter("default"))
@@ -54,9 +56,11 @@ class ImageTest(unittest.TestCase):
         words = starter.config["Entrypoint"] + starter.config["Cmd"]
         data = starter.volume("own", "/data")
         node = self.start("starter", starter.command(words, [(data, "/data", "rw")]))
-        self.wait_for_probe("starter", node, self.client("health"))
-        output(*self.client("keyspace", "create", "seats", "--machine=services", "--replicas=1", "--wait=1m"))
-        owner = output(*self.client("actor", "call", "--keyspace=seats", "seats", "Owner", '{"seat":"A1"}'))
+        self.wait_for_probe("starter", node, self.client(data, "health"))
+        output(*self.client(data, "keyspace", "create", "seats", "--machine=services", "--replicas=1",
+                            "--wait=1m"))
+        owner = output(*self.client(data, "actor", "call", "--keyspace=seats", "seats", "Owner",
+                                    '{"seat":"A1"}'))
         self.assertEqual(owner, '"nobody"\n')
         node.terminate()
         self.assertEqual(node.wait(TIMEOUT_SECONDS), 0)

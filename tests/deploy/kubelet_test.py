@@ -138,7 +138,8 @@ class KubeletTest(unittest.TestCase):
             release.cli("keyspace", "create", "users", "--shards=4")
             with release.under_load("apply the generated manifest"):
                 release.kubectl("create", "secret", "generic", "quorate-ca", f"--from-file={release.files}")
-                release.kubectl("apply", "--filename", CLOUD / "quorate.yaml")
+                on_one_machine = output(CLOUD / "manifest.sh", "--set=antiAffinity=preferred")
+                release.kubectl("apply", "--filename=-", stdin=on_one_machine)
                 release.wait_until_ready()
                 release.run_cron_job("quorate-backup")
                 self.follow_member_list(release)

@@ -30,7 +30,8 @@ class Release:
         self.files = Path(f"files-{namespace}")
         self.files.mkdir()
         # All pods share one small machine.
-        self.values = {"resources.requests": {"cpu": "50m", "memory": "128Mi"}, "shutdownDelaySeconds": 3,
+        self.values = {"antiAffinity": "preferred", "backup.target": "/backups",
+                       "resources.requests": {"cpu": "50m", "memory": "128Mi"}, "shutdownDelaySeconds": 3,
                        "replaceEmpty.after": "5s", "keyspaces": [{"name": "users", "shards": 4}]}
         self.acknowledged: dict[str, list[str]] = {store: [] for store in STORES}
         self.unacknowledged = 0

@@ -103,7 +103,8 @@ class EarlierRelease(unittest.TestCase):
             install(node, CURRENT).launch(*as_arguments(node.initial_flags() | node.flags()), **fault)
             self.assertFalse(serves(node))
             is_migrated = not list(node.directory.glob("identity*"))
-            if b"Quorate" in (node.directory / "member/snap/db").read_bytes():
+            database = node.directory / "member/snap/db"
+            if database.is_socket() or b"Quorate" in database.read_bytes():
                 self.assert_etcd_fails()
             self.assertEqual(city(install(node, CURRENT).start()), "new", step)
             shutil.rmtree(node.kill().directory)

@@ -210,7 +210,7 @@ void check_streams(const secured_node& node) {
   node.add_user("watcher", R"({"roles":["shop","hr"]})");
   client admin{node.options("admin")};
   kv store{admin};
-  const auto first = store.put("shop/first", "visible").value.revision();
+  const auto first = store.put("shop/first", "visible").value().revision();
 
   std::mutex mutex;
   std::condition_variable changed;
@@ -230,13 +230,19 @@ void check_streams(const secured_node& node) {
   });
   auto range = kv::under("shop/");
   range.set_revision(first);
+  const auto note_in = [&](errc& code) {
+    return [&](const failure& why) {
+      const std::lock_guard lock{mutex};
+      code = why.code;
+      changed.notify_all();
+    };
+  };
   const auto watch = kv{through}.watch(range, [&](const kv_watch::events& told) {
     const std::lock_guard lock{mutex};
-    end = told.code;
     for (const auto& event : told.list)
       keys.push_back(event.kv().key());
     changed.notify_all();
-  });
+  }, note_in(end));
   // More than a stream's credit, which the node has to return for what it removes.
   for (int i = 0; i < 3; ++i)
     REQUIRE(store.put("hidden-key", "hidden-value" + std::string(200'000, 'x')).ok());
@@ -248,11 +254,7 @@ void check_streams(const secured_node& node) {
   node.set("users/watcher", R"({"roles":["hr"]})");
   CHECK(reached([&] { return end != errc::ok; }));
   auto resumed_end = errc::ok;
-  const auto resumed = kv{through}.watch(range, [&](const kv_watch::events& told) {
-    const std::lock_guard lock{mutex};
-    resumed_end = told.code;
-    changed.notify_all();
-  });
+  const auto resumed = kv{through}.watch(range, [](const auto&) {}, note_in(resumed_end));
   CHECK(reached([&] { return resumed_end == errc::forbidden; }));
 
   // The log's rows cannot be redacted.

@@ -156,10 +156,10 @@ TEST_CASE("a client follows the log and the keys, each change once, while each n
   everything.set_revision(1);
   const auto watch = store.watch(everything, [&](const kv_watch::events& now) {
     const std::lock_guard lock{mutex};
-    if (now.code != errc::ok)
-      wrong = now.why;
-    else
-      revisions.push_back(now.revision);
+    revisions.push_back(now.revision);
+  }, [&](const failure& why) {
+    const std::lock_guard lock{mutex};
+    wrong = why.message;
   });
   answers seen;
   std::size_t asked = 0;

@@ -56,7 +56,7 @@ TEST_CASE("2,000 idle clients and 200 slow ones keep nobody from being served, i
     slow.emplace_back(cluster.http_port(1));
     REQUIRE(slow.back().send(
         i % 2 == 0 ? "POST /append_log HTTP/1.1\r\nA: "
-                   : "POST /append_log HTTP/1.1\r\nHost: x\r\nContent-Length: 500000\r\n\r\n{"));
+                   : "POST /append_log HTTP/1.1\r\nHost: localhost\r\nContent-Length: 500000\r\n\r\n{"));
   }
   for (int round = 0; round < 10; ++round) {
     for (auto& s : slow)
@@ -67,7 +67,7 @@ TEST_CASE("2,000 idle clients and 200 slow ones keep nobody from being served, i
   plain_socket eager{cluster.http_port(1)};
   std::string requests;
   for (int i = 0; i < 50; ++i)
-    requests += "GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n";
+    requests += "GET /healthz HTTP/1.1\r\nHost: localhost\r\n\r\n";
   REQUIRE(eager.send(requests + std::string(64, '\0') + "\r\n\r\n"));
   const auto answers = eager.receive(10s);
   std::size_t good = 0;

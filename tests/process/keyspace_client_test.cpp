@@ -37,11 +37,12 @@ public:
   }
   [[nodiscard]] kv_watch::callback of_watch() {
     return [this](const kv_watch::events& events) {
-      if (events.code != errc::ok)
-        add(std::string{to_string(events.code)});
       for (const auto& event : events.list)
         add(event.kv().value());
     };
+  }
+  [[nodiscard]] kv_watch::end_callback of_end() {
+    return [this](const failure& why) { add(std::string{to_string(why.code)}); };
   }
   /// Reports "key=value" for each change, and keeps the newest cursor.
   [[nodiscard]] keyspace_watch::callback of_keyspace_watch() {
@@ -51,8 +52,6 @@ public:
         cursor_ = cursor;
         changed_.notify_all();
       }
-      if (events.code != errc::ok)
-        add(std::string{to_string(events.code)});
       for (const auto& event : events.list)
         add(event.kv().key() + "=" + event.kv().value());
     };
@@ -72,7 +71,7 @@ private:
 /// Returns the first line that a watch of all shards reports.
 std::string first_report(kv& store, std::string_view prefix, const keyspace_cursor& from) {
   reports seen;
-  const auto watch = store.watch_all(prefix, seen.of_keyspace_watch(), from);
+  const auto watch = store.watch_all(prefix, seen.of_keyspace_watch(), seen.of_end(), from);
   return seen.await(1).at(0);
 }
 
@@ -86,7 +85,7 @@ void check_leases(const keyspace_client& admins, const keyspace_client& bobs) {
   CHECK(bob.revoke(others.id(), "{bob}/").code == errc::no_such_lease);
   CHECK(admin.put("{alice}/a", "1", {.lease = own.id()}).code == errc::no_such_lease);
   CHECK(admin.put("bob", "1", {.lease = own.id()}).ok());
-  CHECK(admin.revoke(own.id(), "bob").value.delete_range().deleted() == 1);
+  CHECK(admin.revoke(own.id(), "bob").value().delete_range().deleted() == 1);
 
   std::int64_t token = 0;
   for (int holder = 0; holder < 2; ++holder) {
@@ -127,8 +126,8 @@ TEST_CASE("a C++ client uses keys, transactions, scans and watches of a keyspace
   CHECK(store.values("{alice}/") == std::map<std::string, std::string>{{"cart", "3"}, {"paid", "yes"}});
   CHECK(store.txn(kv_txn{}.put("{alice}/cart", "0").put("{bob}/cart", "3")).code == errc::cross_shard);
   CHECK(store.grant(1s).code == errc::cross_shard);
-  CHECK(kv{users.shard(shard_of("alice", 3))}.list("").value.entries_size() == 2);
-  CHECK(store.watch("count", ends.of_watch()) != nullptr);
+  CHECK(kv{users.shard(shard_of("alice", 3))}.list("").value().entries_size() == 2);
+  CHECK(store.watch("count", ends.of_watch(), ends.of_end()) != nullptr);
   CHECK(ends.await(1) == std::vector<std::string>{"cross_shard"});
 
   // Each of the three shards has another first member, so the killed node serves one of them.
@@ -138,7 +137,7 @@ TEST_CASE("a C++ client uses keys, transactions, scans and watches of a keyspace
     const auto tag = "{" + std::to_string(counters.size()) + "}";
     counters[tag] = "20";
     shards.insert(shard_of(tag, 3));
-    watches.push_back(store.watch("count" + tag, changes.of_watch()));
+    watches.push_back(store.watch("count" + tag, changes.of_watch(), changes.of_end()));
   }
   std::multiset<std::string> expected;
   for (int round = 1; round <= 20; ++round) {
@@ -165,13 +164,13 @@ TEST_CASE("a C++ client uses keys, transactions, scans and watches of a keyspace
   REQUIRE(certs.change({"user", "processes", "bob"}));
   client bobs{options_of("bob")};
   kv own{bobs.keyspace("users")};
-  const auto watch = own.watch("{bob}/", ends.of_watch());
+  const auto watch = own.watch("{bob}/", ends.of_watch(), ends.of_end());
   CHECK(own.put("{bob}/cart", "1").ok());
   CHECK(own.put("{alice}/cart", "1").code == errc::forbidden);
   CHECK(kv{bobs}.put("{bob}/cart", "1").code == errc::forbidden);
   CHECK(ends.await(2).back() == "1");
   check_leases(users, bobs.keyspace("users"));
-  CHECK(first_report(own, "", store.cursor("").value) == "forbidden");
+  CHECK(first_report(own, "", store.cursor("").value()) == "forbidden");
   CHECK(own.cursor("{bob}/").ok());
   put("/access/users/bob", R"({"roles":[]})");
   CHECK(ends.await(3).back() == "forbidden");
@@ -203,10 +202,10 @@ TEST_CASE("a C++ client watches a whole keyspace while a node is killed, and res
   reports resumed;
   client cluster{options};
   kv store{cluster.keyspace("users")};
-  const auto start = store.cursor("k").value;
+  const auto start = store.cursor("k").value();
   REQUIRE(start.shards() == 4);
   const auto id = start.keyspace_id();
-  const auto watch = store.watch_all("k", live.of_keyspace_watch());
+  const auto watch = store.watch_all("k", live.of_keyspace_watch(), live.of_end());
 
   std::vector<std::string> expected;
   for (const std::string value : {"1", "2", "3"}) {
@@ -222,12 +221,12 @@ TEST_CASE("a C++ client watches a whole keyspace while a node is killed, and res
     std::ranges::stable_sort(lines, {}, [](const std::string& line) { return line.substr(0, 2); });
     return lines;
   };
-  const auto newest = store.cursor("k").value;
+  const auto newest = store.cursor("k").value();
   CHECK(live.await_cursor(newest));
   CHECK(by_key(live.await(0)) == by_key(expected));
   // All shards began at the same revision, so this is the start as it would have been with two.
   const keyspace_cursor halved{id, {start.revision(0), start.revision(2)}};
-  const auto again = store.watch_all("k", resumed.of_keyspace_watch(), keyspace_cursor::parse(halved.text()));
+  const auto again = store.watch_all("k", resumed.of_keyspace_watch(), resumed.of_end(), keyspace_cursor::parse(halved.text()));
   CHECK(resumed.await_cursor(newest));
   CHECK(by_key(resumed.await(0)) == by_key(expected));
 

@@ -206,32 +206,32 @@ TEST_CASE("a lock is held by one at a time while nodes are killed, and passes on
   CHECK(together == 0);
   quorate::client c{options};
   quorate::kv store{c};
-  CHECK(store.put("a", "1").value.put().version() == 1);
+  CHECK(store.put("a", "1").value().put().version() == 1);
   quorate::kvs::msg::Txn txn;
   txn.add_success()->mutable_put()->set_key("a");
   txn.mutable_success(0)->mutable_put()->set_prev_kv(true);
   txn.add_success()->mutable_range()->set_key("a");
   const auto answer = store.txn(txn);
   REQUIRE(answer.ok());
-  CHECK(answer.value.txn().responses(0).put().previous().value() == "1");
-  CHECK(answer.value.txn().responses(1).range().entries_size() == 1);
+  CHECK(answer.value().txn().responses(0).put().previous().value() == "1");
+  CHECK(answer.value().txn().responses(1).range().entries_size() == 1);
   // One that only reads runs as a query, with the result that it has as a command.
   txn.mutable_success()->DeleteSubrange(0, 1);
   quorate::kvs::msg::Command logged;
   *logged.mutable_txn() = txn;
   const auto read = store.txn(txn);
   REQUIRE(read.ok());
-  CHECK(read.value.txn().responses(0).range().entries_size() == 1);
-  CHECK(read.value.SerializeAsString() == store.execute(logged).value.SerializeAsString());
-  CHECK(store.list("").value.count() == 1);
-  CHECK(store.del("a").value.delete_range().deleted() == 1);
-  CHECK(store.get("a").value.entries_size() == 0);
+  CHECK(read.value().txn().responses(0).range().entries_size() == 1);
+  CHECK(read.value().SerializeAsString() == store.execute(logged).value().SerializeAsString());
+  CHECK(store.list("").value().count() == 1);
+  CHECK(store.del("a").value().delete_range().deleted() == 1);
+  CHECK(store.get("a").value().entries_size() == 0);
   CHECK(store.revoke(7).code == quorate::errc::no_such_lease);
   // More watches of a large value than one connection has room for at a time.
   std::atomic<int> told = 0;
   std::vector<std::unique_ptr<quorate::kv_watch>> watches(12);
   for (auto& watch : watches)
-    watch = store.watch("large", [&](const auto& events) { told += static_cast<int>(events.list.size()); });
+    watch = store.watch("large", [&](const auto& events) { told += static_cast<int>(events.list.size()); }, [&](const auto&) { told = -1000; });
   for (const auto filling : {'a', 'b'})
     REQUIRE(store.put("large", std::string(600'000, filling)).ok());
   CHECK(soon([&] { return told >= 24; }));

@@ -153,7 +153,7 @@ TEST_CASE("any node's console shows all nodes, and what happened to which") {
   CHECK(state().dump().find("PUT /balancer") != std::string::npos);
   // What another site's page makes a browser send is not done.
   const auto forged =
-      cluster.client(1).raw("POST /append_log HTTP/1.1\r\nHost: x\r\nSec-Fetch-Site: cross-site\r\n"
+      cluster.client(1).raw("POST /append_log HTTP/1.1\r\nHost: localhost\r\nSec-Fetch-Site: cross-site\r\n"
                             "Content-Length: 0\r\n\r\n");
   REQUIRE(forged);
   CHECK(forged->status == 403);
@@ -219,7 +219,7 @@ TEST_CASE("a slow request says where its time went, and a traced one has spans a
   const std::string trace = "4bf92f3577b34da6a3ce929d0e0e4736";
   const std::string body{entry};
   const auto answer = cluster.client(1).raw(
-      "POST /append_log HTTP/1.1\r\nHost: x\r\ntraceparent: 00-" + trace +
+      "POST /append_log HTTP/1.1\r\nHost: localhost\r\ntraceparent: 00-" + trace +
       "-00f067aa0ba902b7-01\r\nContent-Length: " + std::to_string(body.size()) + "\r\n\r\n" + body);
   REQUIRE(answer);
   CHECK(answer->status == 200);
@@ -260,7 +260,7 @@ TEST_CASE("a node traces requests by itself where it is told to, but none that i
   INFO(cluster.report());
   REQUIRE(cluster.start());
   const auto traced = [&](const std::string& more) -> std::string {
-    const auto answer = cluster.client(1).raw("POST /append_log HTTP/1.1\r\nHost: x\r\n" + more +
+    const auto answer = cluster.client(1).raw("POST /append_log HTTP/1.1\r\nHost: localhost\r\n" + more +
                                               "Content-Length: " + std::to_string(entry.size()) + "\r\n\r\n" +
                                               std::string{entry});
     REQUIRE(answer);

@@ -96,8 +96,9 @@ class ArchivedCluster(Cluster):
         if self.sample == "checkout":
             command = [self.program, "node", self.config, node, self.path / node]
         (self.path / f"{node}.log").write_text("")
-        self.running[node] = self.spawn(node, *command, *options,
-                                        **self.expected.get("environment", {}) | environment)
+        # A test decides when the level rises.
+        defaults = {"QUORATE_LEVEL_DELAY": "never"} | self.expected.get("environment", {})
+        self.running[node] = self.spawn(node, *command, *options, **defaults | environment)
         return self.running[node]
 
     def start(self, *options: str) -> None:

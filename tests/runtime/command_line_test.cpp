@@ -153,7 +153,7 @@ TEST_CASE("the version is the project's") {
   CHECK(text.find("project(quorate VERSION " + std::string{version} + " ") != std::string::npos);
 }
 
-TEST_CASE("an unencrypted node beyond loopback is restricted or refused, unless the config allows it") {
+TEST_CASE("an unencrypted node beyond loopback is refused, unless the config allows it") {
   cluster_spec spec;
   auto& n1 = spec.nodes.emplace_back();
   n1.name = "n1";
@@ -163,11 +163,9 @@ TEST_CASE("an unencrypted node beyond loopback is restricted or refused, unless 
     const auto failed = check_node(spec, "n1");
     return failed ? failed->message : std::string{};
   };
-  CHECK(message().empty());
-  CHECK(is_restricted(spec, n1));
+  CHECK(message().starts_with("cluster.tls: n1 listens on 10.0.0.5 without TLS"));
   spec.insecure = true;
   CHECK(message().empty());
-  CHECK(!is_restricted(spec, n1));
   spec.insecure = false;
   spec.tls = {"ca", "cert", "key"};
   CHECK(message().empty());
@@ -175,8 +173,6 @@ TEST_CASE("an unencrypted node beyond loopback is restricted or refused, unless 
   CHECK(message().empty());
   spec.tls.clients = false;
   CHECK(message().starts_with("cluster.insecure: n1 listens on 0.0.0.0 without cluster.tls for clients"));
-  spec.users = true;
-  CHECK(message() == R"(cluster.access: "users" needs cluster.tls, or passwords would travel in the clear)");
 }
 
 TEST_CASE("a node that is not in the spec is told with those that are") {

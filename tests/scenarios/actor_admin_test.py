@@ -7,6 +7,7 @@ import unittest
 from cluster import BUILD, Cluster, wait_until
 
 PROGRAM = BUILD / "tests/scenarios/actor_node/actor_node"
+OUTSIDE = "--outside-keyspaces"
 IN_KEYSPACE = "/keyspaces/misc"
 HOUR_MS = 3_600_000
 
@@ -142,12 +143,15 @@ class ActorToolsTest(unittest.TestCase):
         self.assertIn('"reminders" failed, and is now a dead letter: a bug', self.node.log())
         self.assertEqual(self.metric('timer_lateness_seconds_count{actor="reminders"}'), 1)
 
-        [dead] = self.json_of("actor", "dead-letters")["dead_letters"]
+        self.assertEqual(len(self.json_of("actor", "dead-letters")["dead_letters"]), 2)
+        [dead] = self.json_of("actor", "dead-letters", OUTSIDE)["dead_letters"]
         self.node.ok("POST", "/actors/bank/Deposit", {"account": "poor", "amount": 7})
-        self.assertEqual(self.json_of("actor", "dead-letters", "retry", str(dead["id"])), {"count": 1})
+        retry = "actor", "dead-letters", "retry", str(dead["id"])
+        self.assertEqual(self.cluster.cli(*retry).returncode, 2)
+        self.assertEqual(self.json_of(*retry, OUTSIDE), {"count": 1})
         wait_until("the retry", lambda: self.node.ok("POST", "/actors/bank/GetBalance", {"account": "poor"})
                    .json()["amount"] == 2)
-        self.assertEqual(self.cluster.cli("actor", "dead-letters", "retry", str(dead["id"])).returncode, 3)
+        self.assertEqual(self.cluster.cli(*retry, OUTSIDE).returncode, 3)
         self.assertEqual(self.cluster.cli("actor", "dead-letters", "delete").returncode, 2)
         self.assertEqual(self.json_of("actor", "dead-letters", "delete", "--all", "--keyspace=misc"),
                          {"count": 1})
@@ -156,21 +160,22 @@ class ActorToolsTest(unittest.TestCase):
         self.assertEqual((waiting["keyspace"], waiting["key"]), ("orders", "rich"))
         self.assertEqual(self.json_of("actor", "outbox", "delete", str(waiting["id"]), "--keyspace=misc",
                                       f"--shard={waiting['shard']}"), {"count": 1})
-        [consumer] = self.json_of("actor", "consumers")["consumers"]
+        [consumer] = self.json_of("actor", "consumers", OUTSIDE)["consumers"]
         self.assertEqual((consumer["consumer"], consumer["cursor"]), ("mailer", 0))
-        skip = "actor", "consumers", "skip", "reminders", "mailer", str(consumer["waiting_position"])
+        skip = "actor", "consumers", "skip", "reminders", "mailer", str(consumer["waiting_position"]), OUTSIDE
         self.assertEqual(self.json_of(*skip), {"count": 1})
         self.assertEqual(self.cluster.cli(*skip).returncode, 3)
-        [skipped] = self.json_of("actor", "consumers")["consumers"]
+        [skipped] = self.json_of("actor", "consumers", OUTSIDE)["consumers"]
         self.assertEqual(skipped["cursor"], consumer["waiting_position"])
-        self.assertEqual(self.json_of("actor", "consumers", "delete", "reminders", "mailer"), {"count": 1})
+        self.assertEqual(self.json_of("actor", "consumers", "delete", "reminders", "mailer", OUTSIDE),
+                         {"count": 1})
         wait_until("a healthy cluster", lambda: not self.findings())
 
     def balance(self, account):
         return self.node.ok("POST", "/actors/bank/GetBalance", {"account": account}).json().get("amount", 0)
 
     def test_messages_wait_while_paused_and_can_be_deleted(self):
-        self.assertEqual(self.json_of("actor", "pause"), {"count": 1})
+        self.assertEqual(self.json_of("actor", "pause", OUTSIDE), {"count": 1})
         for account in "kept", "deleted", "kept":
             self.remind(account, "", amount=1)
         self.remind("kept", amount=10)
@@ -179,10 +184,10 @@ class ActorToolsTest(unittest.TestCase):
         self.assertEqual([one["key"] for one in self.json_of("actor", "inbox")["inbox"]],
                          ["kept", "deleted", "kept"])
         self.assertGreater(self.metric('message_age_seconds{actor="bank"}'), 0)
-        self.assertEqual(self.json_of("actor", "inbox", "delete", "--all", "--actor=bank", "--key=deleted"),
-                         {"count": 1})
+        self.assertEqual(self.json_of("actor", "inbox", "delete", "--all", "--actor=bank", "--key=deleted",
+                                      OUTSIDE), {"count": 1})
         self.assertEqual(self.balance("kept"), 0)
-        self.assertEqual(self.json_of("actor", "resume"), {"count": 1})
+        self.assertEqual(self.json_of("actor", "resume", OUTSIDE), {"count": 1})
         wait_until("the deposits", lambda: self.balance("kept") == 112)
         self.assertEqual(self.balance("deleted"), 0)
 
@@ -226,8 +231,7 @@ class ActorToolsTest(unittest.TestCase):
             self.remind("ann", prefix, after_ms=1, amount=1)
         wait_until("the finding", lambda: "1 other shard" in self.findings().get("actor_paused", ""))
         self.assertEqual(self.balance("ann"), 0)
-        self.assertEqual(self.json_of("actor", "resume"), {"count": 1})
-        self.assertEqual(self.json_of("actor", "resume", "--keyspace=misc"), {"count": 2})
+        self.assertEqual(self.json_of("actor", "resume"), {"count": 3})
         wait_until("the timers", lambda: self.balance("ann") == 2)
 
     def test_doctor_warns_of_a_second_instance_of_an_actor(self):
@@ -236,7 +240,18 @@ class ActorToolsTest(unittest.TestCase):
         wait_until("the finding",
                    lambda: "reminders has no keyspace" in self.findings().get("actor_placement", ""))
 
+    def test_a_pause_and_a_listing_cover_all_groups(self):
+        self.assertEqual(self.json_of("actor", "pause"), {"count": 3})
+        for prefix in "", IN_KEYSPACE:
+            self.remind("ann", prefix, after_ms=1, amount=1)
+        self.assertEqual(len(self.json_of("actor", "timers")["timers"]), 2)
+        self.assertEqual(self.cluster.cli("actor", "timers", "delete", "--all").returncode, 2)
+        self.assertEqual(self.balance("ann"), 0)
+        self.json_of("actor", "resume")
+        wait_until("the timers", lambda: self.balance("ann") == 2)
+
     def test_the_wrong_keyspace_is_named(self):
-        self.assertIn(b"--keyspace=orders", self.cluster.cli("actor", "timers", "--actor=orders").stderr)
+        self.assertIn(b"--keyspace=orders",
+                      self.cluster.cli("actor", "timers", "--actor=orders", OUTSIDE).stderr)
         # This command finds the keyspace by itself.
         self.assertIn(b'"orders" does not exist', self.cluster.cli("actor", "events", "orders").stderr)

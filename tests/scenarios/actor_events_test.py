@@ -41,7 +41,7 @@ class EventRoutesTest(unittest.TestCase):
         bob = self.user("bob", ["read", "write"], key="reminders/bob")
         blind = self.user("blind", ["write"], key="reminders/bob")
         later = {"account": "bob", "after_ms": 3_600_000}
-        for prefix, options in ("", []), (IN_KEYSPACE, ["--keyspace=misc"]):
+        for prefix, options in ("", ["--outside-keyspaces"]), (IN_KEYSPACE, ["--keyspace=misc"]):
             path = prefix + REMIND + "wait_for=Reminded&"
 
             def wait(timeout=PATIENT):
@@ -120,7 +120,8 @@ class EventRoutesTest(unittest.TestCase):
 
     def test_the_limit_of_bytes_takes_units(self):
         for size, count in ("50MB", 50_000_000), ("1.5 GiB", 3 << 29), ("4096", 4096), ("0", 1 << 30):
-            self.assertEqual(self.actor_cli("retention", "--max-bytes=" + size)["max_bytes"], count)
+            self.assertEqual(self.actor_cli("retention", "--outside-keyspaces", "--max-bytes=" + size)["max_bytes"],
+                             count)
         for wrong in "50M", "-1MB", "5s", "99999999TiB":
             result = self.cluster.cli("actor", "retention", "--max-bytes=" + wrong)
             self.assertIn(b"is not a size", result.stderr)

@@ -81,10 +81,19 @@ class AllowedOriginsTest(unittest.TestCase):
 
 class PlainHttpTest(unittest.TestCase):
     """Browsers send no Sec-Fetch-Site to a remote port without TLS."""
+    HOSTS = '\nallowed-hosts = ["db", "inner", "null", "*.example.test"]'
 
     def setUp(self):
-        self.cluster = self.enterContext(Cluster(1, settings=ALLOW_APP, tls=False, etcd=True))
+        self.cluster = self.enterContext(Cluster(1, settings=ALLOW_APP + self.HOSTS, tls=False, etcd=True))
         [self.node] = self.cluster.start()
+
+    def test_a_foreign_host_name_is_refused(self):
+        for host, status in (("evil.example.com", 421), ("db.evil.example.com:80", 421), ("[::1]", 200),
+                             ("a.example.test", 200), ("LOCALHOST.:1", 200), ("10.0.0.1:8101", 200)):
+            for path, body, etcd in ("/txn", "{}", False), ("/v3/kv/range", {"key": "YQ=="}, True):
+                with self.subTest(host=host, path=path):
+                    response = self.node.request("POST", path, body, {"Host": host}, etcd=etcd)
+                    self.assertEqual(response.status, status, response.body)
 
     def test_only_the_own_host_and_allowed_origins_write(self):
         rows = [("db:8101", None, {}, 200), ("db:8101", APP, {}, 200), ("db:8101", "http://db:8101", {}, 200),

@@ -58,9 +58,9 @@ class Targets(BackupCase):
         proxy.respond = respond
         self.environment = store.environment | {"AWS_ENDPOINT_URL": proxy.url}
         self.target = "s3://bucket/locked"
-        self.save()
-        second = self.save()
-        self.assertEqual(self.backup("create", self.target, "--keep=1")["not_pruned"], 2)
+        self.save("--unencrypted")
+        second = self.save("--unencrypted")
+        self.assertEqual(self.backup("create", self.target, "--keep=1", "--unencrypted")["not_pruned"], 2)
         locked -= {path for path in locked if second in path}
         self.fails("1 expired backup cannot be removed", "prune", self.target, "--keep=1")
         self.assertEqual(self.states(self.target), ["complete", "complete"])

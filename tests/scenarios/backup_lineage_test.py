@@ -32,17 +32,19 @@ class Lineages(BackupCase):
         self.assertEqual(self.listed("name"), [first, second, copies[-1]])
         self.assertEqual(self.listed("lineage"), [ORIGINAL, ORIGINAL, copy])
         self.assertEqual(self.node.wipe().start(f"--restore={self.target}").process.wait(TIMEOUT_SECONDS), 2)
-        self.assertIn("have forked", self.node.log())
+        self.assertIn("quorate backup adopt", self.node.log())
         for option in [], ["--lineage=0"]:
             self.fails("choose one with --lineage", "prune", self.target, "--keep=1", *option)
         self.assertEqual(self.pruned(self.target, "--keep=0", f"--lineage={copy}"), copies[-1:])
         self.fails("no other lineage", "prune", self.target, "--keep=0", f"--lineage={ORIGINAL}")
         self.assertEqual(self.newest(), second)
 
-    def test_restores_and_recoveries_from_the_newest_state_are_no_forks(self):
+    def test_a_restored_cluster_succeeds_the_original_once_it_is_adopted(self):
         names = [self.save(), self.save()]
         self.restore(self.target)
         names.append(self.save("--keep=1"))
+        self.fails("quorate backup adopt", "verify", self.target)
+        self.backup("adopt", self.target)
         self.node.stop()
         self.node.start("--force-new-epoch-once=n1:1").wait_until_ready()
         names.append(self.save("--keep=1"))
@@ -59,6 +61,8 @@ class Lineages(BackupCase):
             self.backup("create", "elsewhere")
         self.restore("elsewhere")
         self.save()
+        for lineage in set(self.listed("lineage")):
+            self.backup("adopt", self.target, f"--lineage={lineage}")
         self.fails("have forked", "verify", self.target)
 
     def test_the_log_decides_which_backup_is_the_newest(self):
@@ -81,16 +85,17 @@ class Lineages(BackupCase):
         def save_without_lineage(*options):
             name = self.save(*options)
             rewrite_manifest(self.target / name, lambda fields: fields.pop("lineage", None),
-                             key if options else None)
+                             key if with_key in options else None)
             return name
 
         old = [save_without_lineage(with_key) for _ in range(3)]
         self.assertEqual(self.pruned(self.target, "--keep=2"), old[:1])
-        plain = save_without_lineage()
+        plain = save_without_lineage("--unencrypted")
         self.assertEqual(self.pruned(self.target, "--keep=2"), old[1:2])
         copy = self.restore(self.target / old[2], f"--backup-key-file={key}")
         save_without_lineage(with_key)
-        self.save("--keep=1")
+        self.save("--keep=1", "--unencrypted")
+        self.backup("adopt", self.target)
         last = self.save("--keep=1", with_key)
         self.assertEqual(self.listed("name"), [old[2], plain, last])
         self.assertEqual(self.listed("lineage"), ["unknown", ORIGINAL, copy])

@@ -17,7 +17,7 @@ from archived_cluster import ArchivedCluster  # noqa: E402
 CUSTOM = {"grants": [{"verbs": ["read"], "prefix": "a"}]}
 WITH_VERB = {"grants": [{"verbs": ["backup"]}]}
 HOLDER = {"roles": ["backup"]}
-PROBES = ("/snapshot", "/cluster", "/kv?prefix=a")
+PROBES = ("/snapshot?without_keyspaces=true", "/cluster", "/kv?prefix=a")
 BUILT_IN_RIGHTS, CUSTOM_RIGHTS, NO_RIGHTS = [200, 200, 403], [403, 403, 200], [403, 403, 403]
 
 
@@ -45,7 +45,8 @@ class BackupRoleTest(unittest.TestCase):
             self.node.ok("POST", f"/cuts/{cut}/read{group}", identity="job")
         audited = [f"POST /cuts/{cut}/renew", f"DELETE /cuts/{cut}", "GET /snapshot"]
         for action in audited:
-            self.node.ok(*action.split(), identity="job")
+            method, path = action.split()
+            self.node.ok(method, PROBES[0] if path == "/snapshot" else path, identity="job")
         events = [json.loads(line) for line in audit.read_text().splitlines()[earlier:]]
         self.assertEqual({one["action"] for one in events if one.get("principal") == "user/job"},
                          {"POST /cuts", *audited})

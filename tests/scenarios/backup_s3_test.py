@@ -65,6 +65,14 @@ class Bucket(BackupCase):
         for number in range(6):
             cls.node.ok("PUT", f"/keyspaces/users/kv/{number}{WAIT}", VALUE)
 
+    def create(self, *arguments: object, **environment: str) -> str:
+        has_key = any(str(one).startswith("--key-file") for one in arguments)
+        return super().create(*arguments, *([] if has_key else ["--unencrypted"]), **environment)
+
+    def fails(self, message: str, *arguments: object, code: int = 1, **environment: str) -> None:
+        consent = ["--unencrypted"] if arguments[0] == "create" and "--key-file" not in str(arguments) else []
+        super().fails(message, *arguments, *consent, code=code, **environment)
+
     def setUp(self) -> None:
         self.prefix = self.id().rpartition(".")[2]
         self.target = "s3://bucket/" + self.prefix
@@ -178,6 +186,7 @@ class Bucket(BackupCase):
 
         sizes = []
         self.use_proxy().respond = respond
+        super().fails("needs a key", "create", self.target, code=2)
         self.fails("QUORATE_S3_SSE", "create", self.target)
         self.fails("must be AES256", "create", self.target, code=2, QUORATE_S3_SSE="yes")
         self.create(self.target, QUORATE_S3_SSE_KMS_KEY_ID="alias/backups", QUORATE_S3_PART_SIZE="6MiB")

@@ -107,7 +107,8 @@ class Directory(BackupCase):
         self.fails("save it as UTF-8", "key", "--show", self.key, code=2)
         self.key.write_text(f"# nightly\r\n {digits.upper()}\r\n", "utf-8-sig")
         self.assertEqual(self.backup("key", "--show", self.key)["key_id"], self.key_id)
-        self.create(self.target)
+        self.fails("has encrypted backups", "create", self.target, code=2)
+        self.create(self.target, "--unencrypted")
         self.fails("is not encrypted", "verify", self.target, self.with_key)
 
     def test_changed_ciphertext_is_found_by_the_manifest_and_by_the_cipher(self) -> None:
@@ -221,7 +222,7 @@ class Directory(BackupCase):
         self.assertEqual(len(self.backup("prune", self.target, "--keep=1", "--dry-run")["would_remove"]), 1)
         self.assertEqual(self.pruned(self.target, "--keep=1"), [oldest])
         self.backup("verify", self.target / intact, self.with_key)
-        self.assertEqual(self.backup("create", self.target, "--keep=1")["pruned"], 2)
+        self.assertEqual(self.backup("create", self.target, "--keep=1", "--unencrypted")["pruned"], 2)
         self.assertTrue(all(path.exists() for path in notes))
         self.backup("verify", self.target / "before-upgrade", self.with_key)
 

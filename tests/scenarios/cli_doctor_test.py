@@ -59,8 +59,9 @@ class Doctor(unittest.TestCase):
         return last
 
     def test_problems_of_a_running_cluster(self):
-        with Cluster() as cluster:
+        with Cluster(settings='access = "open"') as cluster:
             first, second, third = cluster.start()
+            first.ok("PUT", "/access/mode?wait=true", {"mode": "users"})
             only_first = f"--endpoints={first.address}"
             wait_until("the discovery of all nodes",
                        lambda: len(self.expect(cluster, [], only_first)["nodes"]) == 3)

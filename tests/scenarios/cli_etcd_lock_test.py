@@ -55,7 +55,7 @@ class EtcdLocks(CommandLine, unittest.TestCase):
 
     def test_a_waiter_renews_its_lease_and_a_holder_notices_the_loss_of_its_key(self):
         held = self.etcd("lock/lock", name=b"long", lease=self.etcd("lease/grant", TTL=600)["ID"])
-        self.run_cli("lock", "long", "--", "true")  # Without the option, it is another lock.
+        self.fails(1, "holds it", "lock", "--wait=0", "long", "--", "true")
         process = self.contend("quorate", b"long", "waiter")
         self.etcd("lease/revoke", ID=self.queue(b"long")[1]["lease"])
         wait_until("the waiter to queue again", lambda: len(self.queue(b"long")) == 2)

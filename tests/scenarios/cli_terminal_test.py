@@ -43,11 +43,11 @@ class TerminalTest(CommandLine, unittest.TestCase):
             self.assertIn("because n3 is joining", screen)
 
     def test_a_raised_ttl_is_reported(self):
-        self.assertIn("2 s instead of 60 ms; for seconds, write 60s", self.screen("lease", "grant", "60"))
-        for ttl in "2000", "2001", "60s":
+        self.assertIn("2 s instead of 60 ms", self.screen("lease", "grant", "60ms"))
+        for ttl in "2000ms", "2001ms", "60s":
             self.assertRegex(self.screen("lease", "grant", ttl), r"^\d+\n$")
-        self.assertRegex(self.screen("lease", "grant", "60", "--json"), r"^\{.*\}\n$")
-        self.assertEqual(self.run_cli("lease", "grant", "60").stderr, b"")
+        self.assertRegex(self.screen("lease", "grant", "60ms", "--json"), r"^\{.*\}\n$")
+        self.assertEqual(self.run_cli("lease", "grant", "60ms").stderr, b"")
 
     def test_drop_asks_nothing_by_default(self):
         self.create_keyspace()

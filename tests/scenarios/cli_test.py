@@ -126,7 +126,7 @@ class Subcommands(CommandLine, unittest.TestCase):
 
     def test_leases(self):
         one, other = str(self.number("lease", "grant", "10m")), str(self.json("lease", "grant",
-                                                                              "700000")["id"])
+                                                                              "700s")["id"])
         self.assertEqual(self.number("lease", "keep-alive", one), 600000)
         self.assertEqual(self.json("lease", "keep-alive", other)["ttl_ms"], 700000)
         self.assertGreater(self.number("lease", "ttl", one), 0)
@@ -227,7 +227,7 @@ class Subcommands(CommandLine, unittest.TestCase):
         self.assertEqual(self.plain("role", "set", "empty", definition),
                          [["empty", "1", "read", "all", "prefix ¿"]])
         self.assertEqual(self.json("role", "set", "empty", "-", stdin=definition.encode())["name"], "empty")
-        self.fails(1, "not UTF-8", "role", "grant", "empty", "--verbs=write")
+        self.assertEqual(len(self.plain("role", "grant", "empty", "--verbs=write")), 2)
         self.assertIn(first, self.plain("role", "list"))
         self.assertEqual(self.plain("role", "remove", "shop"), [["shop"]])
         self.assertEqual(self.json("role", "remove", "empty")["status"], "success")

@@ -116,7 +116,7 @@ class RunningTest(unittest.TestCase):
                               f"--data-dir=d{i}", ZONE=zone, PEER=str(first.peer_port),
                               HTTP=str(first.http_port))
             first.wait_until_ready()
-            voters = {"q-0.db": "a", "q-1.db": "b", "q-2.db": "q-2.db"}
+            voters = {"q-0.db": "a", "q-1.db": "b", "q-2.db": "127.0.0.12"}
             wait_until("the voters", lambda: zones_of(first, "members") == voters)
             wait_until("the fourth node", lambda: zones_of(first, "observers") == {"q-3.db": "d"})
 

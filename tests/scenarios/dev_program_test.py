@@ -97,8 +97,9 @@ class DevProgramTest(unittest.TestCase):
         return found
 
     def attempt(self, *arguments):
-        return quorate(*arguments, QUORATE_ENDPOINTS=self.cluster["endpoints"],
-                       QUORATE_CURL_CONF=self.cluster["curl_config"])
+        settings = {"QUORATE_ENDPOINTS": self.cluster["endpoints"],
+                    "QUORATE_CURL_CONF": self.cluster["curl_config"]}
+        return quorate(*arguments, **{name: value for name, value in settings.items() if value})
 
     def ask(self, *arguments):
         result = self.attempt("--timeout=60s", *arguments)

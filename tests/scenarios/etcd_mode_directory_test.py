@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """What installers and runbooks do to member/. tests/etcd/directory_suite.py adds etcd and data of 0.3.0."""
 import shutil
+import subprocess
 import unittest
 
 from cluster import BUILD
@@ -12,7 +13,8 @@ def city(node):
 
 
 def copy_without_times(source, target):
-    shutil.copytree(source, target, copy_function=shutil.copy)
+    target.parent.mkdir(parents=True, exist_ok=True)
+    subprocess.run(["cp", "-r", source, target], check=True)
 
 
 @needs_etcdctl
@@ -21,7 +23,7 @@ class MemberFolder(unittest.TestCase):
         with EtcdCluster(1) as cluster:
             node, = cluster.start()
             member = node.directory / "member"
-            self.assertTrue((member / "wal").is_dir() and (member / "snap/db").is_file())
+            self.assertTrue((member / "wal").is_dir() and (member / "snap/db").exists())
             node.etcdctl("put", "city", "Lisbon")
             node.restore(node.save(), "--data-dir=restored").kill()
             shutil.rmtree(member)
@@ -43,6 +45,8 @@ class MemberFolder(unittest.TestCase):
             node.kill()
             shown = cluster.run(BUILD / "runtime/node_runtime", "--show", f"--data-dir={node.directory}")
             self.assertIn(node.name, shown.stdout)
+            self.assertRaises(OSError, shutil.copy, database, cluster.path / "backup.db")
+            database.unlink()
             shutil.copy(snapshot, database)
             self.assertIn("two versions of the data", node.refusal())
             database.unlink()

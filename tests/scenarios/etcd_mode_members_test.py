@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Growing, shrinking and recovering a cluster with `etcdctl member`."""
-import shutil
+import subprocess
 import unittest
 
 from cluster import TIMEOUT_SECONDS, wait_until
@@ -102,19 +102,33 @@ class Members(unittest.TestCase):
             first.stop().start("--force-new-cluster").wait_until_ready()
             self.assertEqual(list(first.members()), [first.name])
             self.assertEqual(self.join_as_learner(first, second).etcdctl("get", "kept"), "kept\n1\n")
+            # The flag acts again only after a start without it.
+            first.stop().start().wait_until_ready()
             second.wipe()
             first.kill().start("--force-new-cluster").wait_until_ready()
             self.assertEqual(list(first.members()), [first.name])
+
+    @quorate_only
+    def test_a_forgotten_force_flag_does_not_split_the_cluster(self):
+        with EtcdCluster(1) as cluster:
+            first, = cluster.start()
+            first.stop().start("--force-new-cluster").wait_until_ready()
+            second, third = (first.add(cluster.add_node()).wait_until_ready() for _ in range(2))
+            first.stop().start("--force-new-cluster").wait_until_ready().etcdctl("put", "city", "Lisbon")
+            self.assertEqual(third.etcdctl("get", "city"), "city\nLisbon\n")
+            self.assertIn("majority", second.stop().refusal("--force-new-cluster"))
 
     def test_forcing_a_copy_leaves_the_original_cluster_alone(self):
         with EtcdCluster() as cluster:
             first, second, third = cluster.start()
             first.etcdctl("put", "city", "Lisbon")
             copy = cluster.add_node()
-            shutil.copytree(first.kill().directory, copy.directory)
-            for options in (["--force-new-cluster"], []):
-                copy.start(*options).wait_until_ready().etcdctl("put", "city", "Porto")
-                copy.kill()
+            subprocess.run(["cp", "-a", first.kill().directory, copy.directory], check=True)
+            second.kill()
+            copy.start("--force-new-cluster").wait_until_ready().etcdctl("put", "city", "Porto")
+            second.start().wait_until_ready()
+            copy.kill().start().wait_until_ready().etcdctl("put", "city", "Porto")
+            copy.kill()
             for node in (first.start(), second, third):
                 self.assertEqual(node.wait_until_ready().etcdctl("get", "city"), "city\nLisbon\n")
 

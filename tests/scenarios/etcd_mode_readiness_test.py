@@ -26,6 +26,9 @@ class PlainMember(Member):
     """Has peer certificates, and an http peer URL until `scheme` changes."""
     scheme = "http"
 
+    def flags(self):
+        return super().flags() | {"peer-client-cert-auth": str(self.scheme == "https").lower()}
+
     @property
     def peer_url(self):
         return f"{self.scheme}://127.0.0.1:{self.peer_port}"

@@ -11,7 +11,10 @@ from cluster import TIMEOUT_SECONDS, wait_until
 from etcd_mode import EtcdCluster, as_arguments, needs_etcdctl, quorate_only
 from etcd_mode_start_test import plain_status
 
-NO_CERTIFICATES = ("--cert-file=", "--key-file=", "--peer-cert-file=", "--peer-key-file=")
+NO_CLIENT_CHECKS = ("--client-cert-auth=false", "--trusted-ca-file=")
+NO_PEER_CHECKS = ("--peer-client-cert-auth=false", "--peer-trusted-ca-file=")
+NO_CERTIFICATES = ("--cert-file=", "--key-file=", "--peer-cert-file=", "--peer-key-file=", *NO_CLIENT_CHECKS,
+                   *NO_PEER_CHECKS)
 UNUSUAL_FILE = """
 version: 3
 x-files: &files {{cert-file: certs/n1.pem, key-file: certs/n1.key, trusted-ca-file: absent.pem}}
@@ -30,7 +33,7 @@ client-transport-security:
   Allowed-CN: [root]
   client-cert-auht: true
 peer-transport-security:
-  <<: [*trust, *files]
+  <<: [{{trusted-ca-file: certs/ca.pem}}, *files]
 trusted-ca-file: absent.pem
 host-whitelist: db.example.test
 wal-dir: {node.directory}-wal
@@ -114,6 +117,7 @@ class Settings(unittest.TestCase):
                     "listen-peer-urls": peer_url, "initial-advertise-peer-urls": peer_url,
                     "initial-cluster": f"{node.name}={peer_url}", "listen-client-urls": "http://127.0.0.1:0",
                     "advertise-client-urls": "http://127.0.0.1:0"})
+                options = [*options, *NO_CLIENT_CHECKS, *NO_PEER_CHECKS]
                 wait_for_probe(node.start(*options))
                 served = wait_until("the port", lambda: re.search(
                     r"(?:serving client traffic|serves the etcd API).*(127\.0\.0\.1:[1-9]\d+)", node.log()))
@@ -122,12 +126,21 @@ class Settings(unittest.TestCase):
                 wait_for_probe(node.stop().start(*options, "--initial-cluster=",
                                                  f"--discovery=http://{node.address}"))
 
-    def test_client_cert_auth_without_a_ca_trusts_those_of_the_system(self):
+    @quorate_only
+    def test_a_flag_that_asks_for_authentication_is_enforced_or_stops_the_start(self):
         with EtcdCluster(1) as cluster:
             node, = cluster.nodes
-            node.launch(*as_arguments(node.initial_flags() | node.flags()), "--trusted-ca-file=",
-                        SSL_CERT_FILE=cluster.ca).wait_until_ready()
-            self.assert_shut_out(node, None)
+            plain_peer = f"http://127.0.0.1:{node.peer_port}"
+            for options, cause in (
+                (["--trusted-ca-file="], "without --trusted-ca-file"),
+                (["--peer-trusted-ca-file="], "without --peer-trusted-ca-file"),
+                (["--cert-file=", "--key-file=", "--auto-tls"], "with --auto-tls"),
+                (["--peer-cert-file=", "--peer-key-file=", "--peer-auto-tls"], "with --peer-auto-tls"),
+                ([f"--listen-client-urls=http://{node.etcd_address}"], "on an http client URL"),
+                ([f"--listen-peer-urls={plain_peer}"], "on an http peer URL"),
+            ):
+                with self.subTest(cause):
+                    self.assertIn("cannot be enforced " + cause, node.refusal(*options))
 
     @quorate_only
     def test_flags_of_etcd_3_4_and_3_6_are_accepted(self):
@@ -142,7 +155,7 @@ class Settings(unittest.TestCase):
             for text, error in {
                 "a: &a {<<: *a}": "refers to itself", "<<: tls": "needs a map", "name: {a: b}": "not a map",
                 "client-transport-security: [client-cert-auth: true]": "needs indented lines",
-                "PeerTLSInfo: {AllowedCN: member}": "is not supported", "host-whitelist: a": "only https",
+                "PeerTLSInfo: {AllowedCN: member}": "is not supported",
                 "listen-client-urls: http://127.0.0.1:65536": "is not a URL",
             }.items():
                 with self.subTest(text):

@@ -87,6 +87,7 @@ class Moves(unittest.TestCase):
             second.wipe().start().wait_for_log("here none")
             second.wipe().restore(source.path / "snapshot.db").start().wait_until_ready()
             first.stop()
+            database.unlink()
             database.write_bytes(whole)
             self.assertIn("two versions of the data", first.refusal())
 

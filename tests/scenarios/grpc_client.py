@@ -249,7 +249,7 @@ class Channel:
         """Begins a call to a path such as "/etcdserverpb.Watch/Watch". `metadata` may replace any header."""
         stream = Stream(self, 2 * len(self.streams) + 1)
         self.streams[stream.number] = stream
-        headers = {":method": "POST", ":scheme": "http", ":path": path, ":authority": "node",
+        headers = {":method": "POST", ":scheme": "http", ":path": path, ":authority": "localhost",
                    "content-type": "application/grpc", "te": "trailers"} | (metadata or {})
         self.send_frame(HEADERS, END_HEADERS | last * END_STREAM, stream.number, header_block(headers))
         return stream

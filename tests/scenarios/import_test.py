@@ -2,6 +2,7 @@
 """`quorate import-etcd`, with the etcd port of a second cluster as its source."""
 import base64
 import json
+import shutil
 import time
 import unittest
 
@@ -120,8 +121,9 @@ class Import(CommandLine, unittest.TestCase):
         self.fails(2, "--from must name", "import-etcd")
         self.fails(2, "only one of", *self.command, "--finish", "--follow")
         self.fails(1, "--from-cacert", "import-etcd", self.origin[0])
-        self.source.run_cert("revoke", "n1")
-        self.fails(1, "revoked", *self.command, f"--from-crl={self.source.path}/certs/crl.pem")
+        copy = shutil.copytree(self.source.path / "certs", self.source.path / "copy")
+        self.run_cli("cert", f"--dir={copy}", "revoke", "n1")
+        self.fails(1, "revoked", *self.command, f"--from-crl={copy}/crl.pem")
         self.fails(1, "client URL of etcd", "import-etcd", f"--from=https://{self.source_node.address}",
                    *self.command[2:])
         with scripted_server(response(200, b"<html>")) as (address, _):

@@ -69,7 +69,9 @@ class RunningCluster(Commands):
         self.put(n2, "copy", KEYS[0], "in a shard that was empty")
         self.assertEqual(self.get(n2, "users", KEYS[2]), b"later")
         self.assertEqual(list(self.cluster.path.glob("n*/shards/uploads/*")), [])
-        self.assertIn("keyspace backup", self.cli("snapshot", "save", "whole").stderr.decode())
+        self.assertIn("--without-keyspaces", self.cli("snapshot", "save", "whole", code=1).stderr.decode())
+        self.assertFalse((self.cluster.path / "whole").exists())
+        self.cli("snapshot", "save", "whole", "--without-keyspaces")
 
     def test_bad_requests_and_files_change_nothing(self):
         n1 = self.nodes[0]
@@ -89,7 +91,8 @@ class RunningCluster(Commands):
             n1.ok("PUT", f"/keyspaces/{name}/upload?upload=7", content)
             return n1.request("POST", f"/keyspaces/{name}/restore?upload=7")
 
-        for content, cause in (snapshot[:-1], "truncated"), (n1.ok("GET", "/snapshot").body, "--restore"):
+        of_cluster = n1.ok("GET", "/snapshot?without_keyspaces=true").body
+        for content, cause in (snapshot[:-1], "truncated"), (of_cluster, "--restore"):
             self.assertIn(cause, restore("part", content).json()["message"])
         self.assertEqual(n1.request("PUT", "/keyspaces/part/upload?upload=7&offset=9", "x").status, 400)
         self.assertEqual(n1.request("GET", "/keyspaces/part").status, 404)

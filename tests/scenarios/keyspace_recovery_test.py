@@ -90,7 +90,8 @@ class KeyspaceRecovery(unittest.TestCase):
             revisions = fill(n1, "k", value)
             n2.kill()
             n1.wipe().start("--restore=early").wait_until_ready()
-            n2.start(f"--join={n1.address}")
+            # The option that it has joined with is spent, so this names the node in another way.
+            n2.start(f"--join={'localhost' if value == 'first' else '127.0.0.1'}:{n1.http_port}")
             self.assertEqual(values(n1, "k"), [value] * 3)
             self.assertEqual(fill(n1, "k", value), [revision + 1 for revision in revisions])
             self.assertLess(n1.ok("PUT", "/kv/outside" + WAIT, value).json()["revision"], 10**14)
@@ -164,19 +165,25 @@ class KeyspaceRecovery(unittest.TestCase):
         (saved / "manifest.json").write_text(json.dumps(older))
         self.assertIn('"machine"', self.cli("keyspace", "restore", "other", "saved", code=1))
 
-    def test_a_node_that_was_removed_while_it_was_down_joins_again(self):
+    def test_a_removed_node_returns_only_when_it_is_added(self):
         [n1] = self.start(1)
         n2 = self.cluster.join()
         for member_is_up in True, False:
+            if not member_is_up:
+                self.cli("member", "remove", "n2", "--wait=60s")
             n2.stop()
-            self.cli("member", "remove", "n2")
+            (self.cluster.path / "n2.log").unlink()
+            if member_is_up:
+                self.cli("member", "remove", "n2")
             if not member_is_up:
                 n1.stop()
             n2.start(f"--join={n1.address}")
             if not member_is_up:
                 wait_until("n2 to start", lambda: n2.request("GET", "/cluster").json().get("founded"))
                 n1.start()
-            wait_until("n2 to join", lambda: n1.request("GET", "/cluster").json().get("observers"))
+            wait_until("the advice", lambda: "It returns after quorate member add n2" in n2.log())
+            self.assertEqual(n1.wait_until_ready().ok("GET", "/cluster").json()["observers"], [])
+            self.cli("member", "add", "n2", "--wait=60s")
             n2.wait_until_ready().ok("GET", "/kv" + WAIT)
 
     @full_run_only

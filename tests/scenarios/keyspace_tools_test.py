@@ -51,10 +51,10 @@ class RunningCluster(CommandLine, unittest.TestCase):
         watch = self.stream("dropped", "--keyspace=small", "watch", "--key=k", "--from=1")
         self.lines("dropped", 1)
         self.assertEqual(self.plain("keyspace", "drop", "small"), [["small"]])
-        self.assertEqual(watch.wait(TIMEOUT_SECONDS), 3)
+        self.assertEqual(watch.wait(TIMEOUT_SECONDS), 1)
         for command in ["keyspace", "show", "small"], ["keyspace", "drop", "small"]:
             self.fails(3, "small", *command)
-        self.fails(3, "quorate keyspace create", "--keyspace=small", "get", "k")
+        self.fails(1, "quorate keyspace create", "--keyspace=small", "get", "k")
 
     def test_cli_keys_stay_in_their_keyspace(self):
         self.run_cli("put", "a", "outside")

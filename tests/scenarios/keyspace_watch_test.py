@@ -123,7 +123,7 @@ class RunningCluster(CommandLine, unittest.TestCase):
         printer = self.stream("second", "--json", *self.command)
         self.assertEqual({json.loads(line)["shard"] for line in self.lines("second", 12)}, {0, 1, 2, 3})
         self.client.drop_keyspace("users", force=True)
-        self.assertEqual(printer.wait(TIMEOUT_SECONDS), 3)
+        self.assertEqual(printer.wait(TIMEOUT_SECONDS), 1)
 
     def test_other_shards_go_on_while_one_is_down(self) -> None:
         self.users = self.client.create_keyspace("single", shards=3, replicas=1)

@@ -55,11 +55,9 @@ class LimitsTest(unittest.TestCase):
     def test_a_flooded_prefix_can_be_deleted(self):
         self.flood(0, KEYS)
         self.assertIn("at most 100000 keys", self.etcd.error("kv/deleterange", prev_kv=True, **FLOOD)[1])
-        atomic = self.node.request("POST", "/txn", {"success": [{"delete": {"prefix": "flood/"}}]})
-        self.assertEqual(atomic.status, 413)
-        part = self.node.ok("POST", "/txn", {"success": [{"delete": {"prefix": "flood/", "in_parts": True}}]})
-        self.assertEqual(part.json()["responses"], [{"delete": {"deleted": 10_000, "more": True}}])
-        self.flood(0, 10_000)
+        atomic = self.node.ok("POST", "/txn", {"success": [{"delete": {"prefix": "flood/"}}]})
+        self.assertEqual(atomic.json()["responses"][0]["delete"]["deleted"], KEYS)
+        self.flood(0, KEYS)
 
         response = self.etcd("kv/txn", compare=[{"key": b"absent", "target": "VERSION", "version": 1}],
                              failure=[{"request_delete_range": FLOOD}])
@@ -68,12 +66,13 @@ class LimitsTest(unittest.TestCase):
         self.assertEqual(self.count(), 0)
 
         self.flood(0, KEYS)
-        self.assertEqual(self.etcd("kv/deleterange", **FLOOD)["deleted"], str(KEYS))
+        before = revision(self.etcd("kv/range", key=b"a"))
+        deleted = self.etcd("kv/deleterange", **FLOOD)
+        self.assertEqual((deleted["deleted"], revision(deleted)), (str(KEYS), before + 1))
         self.assertEqual(self.count(), 0)
 
     def test_a_guarded_delete_keeps_what_the_next_owner_writes(self):
         self.flood(0, KEYS)
-        # The first part deletes the key that the transaction compares.
         self.etcd("kv/put", key=b"flood/", value=b"owner")
         later = (b"flood/", b"flood/%06d" % (KEYS - 1), b"flood/new")
         with ThreadPoolExecutor() as pool, Gateway(self.node) as owner:
@@ -87,18 +86,17 @@ class LimitsTest(unittest.TestCase):
         self.assertTrue(delete.result()["succeeded"])
         self.assertEqual(self.count(), len(later))
 
-    def test_below_level_7_a_guarded_delete_stops_when_its_comparison_changes(self):
+    def test_below_level_10_a_large_delete_is_refused_whole(self):
         snapshot = self.node.directory.parent / "level-6"
         with ArchivedCluster(BUILD, "154213a/raft-killed") as archive:
             archive.open()
-            archive.run_cli("snapshot", "save", str(snapshot))
+            archive.run_cli("snapshot", "save", str(snapshot), "--without-keyspaces")
         config = self.node.cluster.config().replace('"demo"', '"released"')
         self.node.cluster.config = lambda: config
-        self.node.wipe().start(f"--restore={snapshot}").wait_until_ready()
+        self.node.wipe().start(f"--restore={snapshot}", QUORATE_LEVEL_DELAY="never").wait_until_ready()
         self.etcd = self.enterContext(Gateway(self.node))
         self.flood(0, KEYS)
-        in_the_second_part = {"key": b"flood/015000", "target": "VERSION", "version": 1}
-        _, message = self.etcd.error("kv/txn", compare=[in_the_second_part],
-                                     success=[{"request_delete_range": FLOOD}])
-        self.assertIn("comparisons", message)
-        self.assertEqual(self.count(), KEYS - 20_000)
+        self.assertIn("100000 keys", self.etcd.error("kv/deleterange", **FLOOD)[1])
+        self.assertEqual(self.count(), KEYS)
+        part = self.node.ok("POST", "/txn", {"success": [{"delete": {"prefix": "flood/", "in_parts": True}}]})
+        self.assertEqual(part.json()["responses"], [{"delete": {"deleted": 10_000, "more": True}}])

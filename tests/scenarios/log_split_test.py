@@ -26,7 +26,9 @@ class LogSplit(unittest.TestCase):
             response = node.ok("POST", f"/keyspaces/two/append_log?{WAIT}", {"key": key, "value": "new"})
             shard = response.headers["X-Quorate-Shard"]
             inherited[shard].append({"index": index, "key": key, "value": index})
-            written[shard].append({"index": len(keys) + len(written[shard]), "key": key, "value": "new"})
+            # New entries continue beyond all indices that the original can have used since.
+            self.assertGreater(response.json()["index"], 10**9)
+            written[shard].append({"index": response.json()["index"], "key": key, "value": "new"})
         for shard in written:
             expected = inherited[shard] + written[shard]
             self.assertTrue(expected)

@@ -183,7 +183,9 @@ class ResponseTest(unittest.TestCase):
         self.call("PUT", "/balancer", {"policy": "adaptive", "options": {"explore_percent": 10}})
         self.call("PUT", "/cluster/protocol", {"name": "paxos"})
         self.call("PUT", "/cluster/level", {"level": self.call("GET", "/cluster")["level"]})
-        for target in "/actors", "/pools", "/programs", "/snapshot", "/cluster/peers":
+        self.call("GET", "/snapshot", status=412)
+        self.call("GET", "/snapshot?without_keyspaces=true")
+        for target in "/actors", "/pools", "/programs", "/cluster/peers":
             self.call("GET", target)
         for action in "abort", "force", "resume", "winner?node=n1":
             self.call("POST", "/programs/" + action)

@@ -81,12 +81,12 @@ def ask_peer_port(node, request, context=None):
 
 
 class PlainJoin(unittest.TestCase):
-    def test_a_node_joins_through_the_peer_port_and_http_stays_closed(self):
+    def test_without_a_token_nobody_joins_through_the_peer_port_and_http_stays_closed(self):
         with PlainCluster(1) as cluster:
             first = cluster.start_with_users()
-            cluster.add_node().start(f"--join=localhost:{first.http_port}")
-            cluster.wait_for_members(2)
-            self.assertEqual(audited_joins(first), {("node/n2", "peer port")})
+            second = cluster.add_node().start(f"--join=localhost:{first.http_port}")
+            wait_until("the remedy", lambda: "--join-token-file" in second.log())
+            self.assertEqual(audited_joins(first), set())
             for method, path in ("GET", "/cluster"), ("GET", "/cluster/welcome"), ("POST", "/cluster/nodes"):
                 self.assertEqual(first.request(method, path).status, 401)
             for request in b"GET /kv/a\n", b"DELETE /cluster/nodes/n2\n", b"GET /cluster/../metrics\n":
@@ -109,8 +109,6 @@ class PlainJoin(unittest.TestCase):
             cluster.wait_for_members(2)
             self.assertEqual(audited_joins(first), {("user/admin", "token")})
             second.stop().start(f"--join={first.address}", "--join-token-file=missing").wait_until_ready()
-            cluster.add_node().start(f"--join=127.0.0.1:{first.peer_port}")
-            cluster.wait_for_members(3)
 
     def test_all_nodes_return_after_a_restore_and_a_member_is_replaced(self):
         with PlainCluster(3) as cluster:
@@ -119,9 +117,9 @@ class PlainJoin(unittest.TestCase):
             cluster.run_as_admin("backup", "create", "backups")
             for node in cluster.nodes:
                 node.wipe()
-            cluster.start("--restore-if-empty=backups")
+            cluster.start("--restore-if-empty=backups", "--join-token-file=token")
             cluster.wait_for_members(3)
-            last = cluster.nodes[2].wipe().start(f"--join={first.address}")
+            last = cluster.nodes[2].wipe().start(f"--join={first.address}", "--join-token-file=token")
             cluster.run_as_admin("member", "replace", "n3", "--wait=80s")
             self.assertEqual(last.wait_until_ready().ok("GET", "/kv/a", headers=cluster.admin).body, b"1")
 

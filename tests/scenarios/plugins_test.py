@@ -74,7 +74,7 @@ class Plugins(unittest.TestCase):
         self.cli("keyspace", "backup", "users", "keyspace")
         self.cli("backup", "create", "backups")
         self.cli("protocol", "afternoon")
-        self.cli("snapshot", "save", "snapshot")
+        self.cli("snapshot", "save", "snapshot", "--without-keyspaces")
         self.refuses(node.stop(), '"afternoon"')
         self.refuses(node.wipe(), '"afternoon"', "--restore=snapshot")
         node.wipe().start("--restore=backups").wait_until_ready()

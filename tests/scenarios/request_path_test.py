@@ -65,8 +65,8 @@ class RequestPathTest(unittest.TestCase):
             connection = self.connect(identity)
             connection.connect()
             connection.sock.sendall((
-                f"POST /txn?ordered=true HTTP/1.1\r\nHost: n\r\n{fields}Content-Length: {len(body)}\r\n\r\n"
-                f"{body}PUT /kv/after?ordered=true HTTP/1.1\r\nHost: n\r\n{fields}Content-Length: 0\r\n"
+                f"POST /txn?ordered=true HTTP/1.1\r\nHost: localhost\r\n{fields}Content-Length: {len(body)}\r\n\r\n"
+                f"{body}PUT /kv/after?ordered=true HTTP/1.1\r\nHost: localhost\r\n{fields}Content-Length: 0\r\n"
                 "Connection: close\r\n\r\n").encode())
             with connection.sock.makefile("rb") as responses:
                 self.assertEqual(responses.read().count(b"HTTP/1.1 200"), 2)
@@ -104,7 +104,7 @@ class RequestPathTest(unittest.TestCase):
     def test_requests_without_credentials_are_slowed_down_but_answered(self):
         connection = self.connect()
         connection.connect()
-        request = b"GET /kv/a HTTP/1.1\r\nHost: n\r\n"
+        request = b"GET /kv/a HTTP/1.1\r\nHost: localhost\r\n"
         connection.sock.sendall((request + b"\r\n") * 599 + request + b"Connection: close\r\n\r\n")
         with connection.sock.makefile("rb") as responses:
             self.assertEqual(responses.read().count(b"HTTP/1.1 401"), 600)
@@ -131,7 +131,7 @@ class RequestPathTest(unittest.TestCase):
     def test_pipelined_large_reads_wait_for_memory(self):
         self.node.ok("PUT", "/kv/big", bytes(1_500_000))
         connections = [self.connect("admin") for _ in range(16)]
-        request = b"GET /kv/big HTTP/1.1\r\nHost: n\r\n"
+        request = b"GET /kv/big HTTP/1.1\r\nHost: localhost\r\n"
         for connection in connections:
             connection.connect()
         with self.arriving_together():

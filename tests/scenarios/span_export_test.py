@@ -35,3 +35,23 @@ class SpanExportTest(unittest.TestCase):
                 self.assertEqual(node.log().count("it responds with the status 404"), 1)
                 metrics = node.ok("GET", "/metrics").body
                 self.assertRegex(metrics, b"\nquorate_trace_dropped_spans_total [1-9]")
+
+    def test_rejected_spans_are_counted_and_not_sent_again(self):
+        partial = '{"partialSuccess":{"rejectedSpans":"1","errorMessage":"the quota is used up"}}'
+        with ScriptedServer((200, partial)) as collector:
+            settings = f'observe {{ traces = "http://{collector.address}/v1/traces" }}'
+            with Cluster(1, settings=settings, tls=False) as cluster:
+                node, = cluster.start()
+                node.ok("PUT", "/kv/k", "v", {"traceparent": f"00-{'a' * 32}-{'1' * 16}-01"})
+                wait_until("the warning", lambda: "the quota is used up" in node.log())
+                self.assertEqual((node.gauge("trace_dropped_spans_total"), len(collector.requests)), (1, 1))
+
+    def test_the_last_spans_are_exported_at_a_stop_with_their_tracestate(self):
+        with ScriptedServer(*[(200, "{}")] * 2) as collector:
+            settings = f'observe {{ traces = "http://{collector.address}/v1/traces" }}'
+            with Cluster(1, settings=settings, tls=False) as cluster:
+                node, = cluster.start()
+                context = {"traceparent": f"00-{'a' * 32}-{'1' * 16}-01", "tracestate": "vendor=abc"}
+                node.ok("PUT", "/kv/k", "v", context)
+                node.stop()
+            self.assertIn(b'"traceState":"vendor=abc"', b"".join(body for *_, body in collector.requests))

@@ -53,4 +53,4 @@ class NewCluster(unittest.TestCase):
                    "old" in self.cluster.log("tail"))
         self.node.wipe().start().wait_until_ready()
         self.assertNotEqual(tail.wait(TIMEOUT_SECONDS / 3), 0)
-        self.assertIn("has not reached", self.cluster.log("tail"))
+        self.assertIn("another cluster", self.cluster.log("tail"))

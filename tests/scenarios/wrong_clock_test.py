@@ -8,7 +8,7 @@ import unittest
 from backup_rig import WAIT
 from cluster import Cluster, preloading, wait_until
 from etcd_mode import EtcdCluster, as_arguments
-from etcd_mode_settings_test import NO_CERTIFICATES, wait_for_probe
+from etcd_mode_settings_test import NO_CERTIFICATES, NO_CLIENT_CHECKS, wait_for_probe
 from etcd_mode_start_test import plain_status
 
 HOUR = 3600
@@ -85,7 +85,6 @@ class WrongClock(unittest.TestCase):
             for node in cluster.nodes:
                 clock.start_member(node, *NO_CERTIFICATES, "--auto-tls", "--peer-auto-tls")
             wait_for_probe(node)
-            # The CA file, which has no effect either, has expired too by then.
             clock.set(400 * 24 * HOUR)
             for path in "/readyz", "/health":
                 self.assertEqual(plain_status(node.metrics_address, "GET", path), 200)
@@ -96,6 +95,6 @@ class WrongClock(unittest.TestCase):
                 [node] = cluster.nodes
                 clock = ShiftedClock(cluster)
                 node.url = f"{scheme}://{node.etcd_address}"
-                wait_for_probe(clock.start_member(node))
+                wait_for_probe(clock.start_member(node, *NO_CLIENT_CHECKS))
                 clock.set(400 * 24 * HOUR)
                 self.assertEqual(plain_status(node.metrics_address, "GET", "/readyz"), status)

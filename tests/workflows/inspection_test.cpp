@@ -146,7 +146,7 @@ TEST_CASE("a trace ends at its limit of depth") {
 }
 
 TEST_CASE(
-    "a sampled trace reaches a worker through questions, timers and calls, and a retry may have another") {
+    "a trace reaches a worker through questions, timers and calls, and a retry may have another") {
   office o{[](const Begin& begin, quorate::flow& flow) {
     flow.ask<accounts>("bank", Add{"ada", 1});
     flow.sleep(1s);
@@ -156,7 +156,7 @@ TEST_CASE(
   }};
   std::map<std::string, std::string> parents;
   serve_squares(o, [&](const Square&, const quorate::event_info& info) {
-    parents[info.key.value_or("")] = info.traceparent.substr(0, 35);
+    parents[info.key.value_or("")] = info.traceparent.substr(0, 35) + info.tracestate;
     return std::int64_t{0};
   });
   REQUIRE(o.cluster.call(o.runs, Begin{"a"}, {.idempotency_key = "k", .traceparent = some_traceparent()}) ==
@@ -165,11 +165,11 @@ TEST_CASE(
                        {.idempotency_key = "k", .traceparent = some_traceparent(std::string(32, 'a'))}) ==
         true);
   CHECK(o.cluster.call(o.runs, Begin{"a"}, {.idempotency_key = "k"}) == true);
-  REQUIRE(o.cluster.call(o.runs, Begin{"b"}, {.traceparent = some_traceparent(some_trace, "00")}));
+  REQUIRE(o.cluster.call(o.runs, Begin{"b"}, {.traceparent = some_traceparent(some_trace, "00"), .tracestate = "v=1"}));
   REQUIRE(o.cluster.call(o.runs, Begin{"c"}, {.traceparent = "nonsense"}));
   o.cluster.run_for(10s);
   CHECK(parents == std::map<std::string, std::string>{
-                       {"a's child", "00-" + std::string{some_trace}}, {"b's child", ""}, {"c's child", ""}});
+                       {"a's child", "00-" + std::string{some_trace}}, {"b's child", "00-" + std::string{some_trace} + "v=1"}, {"c's child", ""}});
 }
 
 TEST_CASE("the details of a run have its messages and its exception, and need an administrator") {
@@ -254,7 +254,7 @@ TEST_CASE("below level 9, a shard takes a traced command for malformed whatever 
     const auto shard = quorate::make_scoped_machine(std::make_unique<quorate::actor_host>(actors), 0, 1);
     const auto request = quorate::make_actor_request(
         {"script", quorate::message_name<Begin>(), "a", quorate::encode_value(Begin{"a"})}, false);
-    const auto traced = quorate::with_trace(request.body, std::string(quorate::trace_link::bytes, 'x'));
+    const auto traced = quorate::with_trace(request.body, std::string(quorate::trace_link::basic_bytes, 'x'));
     const auto body = quorate::with_scope({"other"}, traced.view().substr(1));
     quorate::command_view command{};
     command.kind = quorate::command_kind::machine;

@@ -36,23 +36,23 @@ TEST_CASE("below feature level 9, a run takes no started step, heartbeat timeout
   }
 }
 
-TEST_CASE("a run keeps its last 1,000 responses, and leaves no row behind") {
+TEST_CASE("a run keeps its last 1,000 responses, executes no earlier signal again, and leaves no row behind") {
   const quorate::probe_view empty;
   lone_shard shard{empty, [](const Begin& begin, quorate::flow& flow) -> std::string {
                      flow.respond(flow.receive<guess>(), begin.number);
                      flow.restart_with(Begin{begin.run, begin.number + 1});
                    }};
   REQUIRE(shard.send(Begin{"a"}) == errc::ok);
-  const auto send = [&](int id) {
+  const auto send = [&](int id, errc expected = errc::ok) {
     const auto signal = quorate::encode_request<quorate::workflow<script>>("script", Guess{"a"});
-    REQUIRE(shard.execute(quorate::awaiting_response(signal, std::to_string(id))) == errc::ok);
+    REQUIRE(shard.execute(quorate::awaiting_response(signal, std::to_string(id))) == expected);
     shard.tick();
     return shard.run().restarts();
   };
   for (int id = 0; id <= 1'000; ++id)
     static_cast<void>(send(id));
   CHECK(send(1) == 1'001);
-  CHECK(send(0) == 1'002);
+  CHECK(send(0, errc::compacted) == 1'001);
   REQUIRE(shard.execute(quorate::workflow_request("script", built_in::terminate, "a",
                                                   quorate::workflow_wire::Control{})) == errc::ok);
   REQUIRE(shard.execute(quorate::erase_run_request("script", "a")) == errc::ok);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/base/http_client/settings.hpp"
 
+#include "runtime/base/sockets/revocation_list.hpp"
 #include "runtime/encoding/base64.hpp"
 #include "runtime/encoding/user_text.hpp"
 
@@ -26,6 +27,14 @@ constexpr std::size_t settings_bytes_max = std::size_t{1} << 20;
 std::string environment(const char* name) {
   const auto* value = std::getenv(name);
   return value == nullptr ? "" : value;
+}
+
+/// A variable that was set from an unset one must not fall back to another credential.
+std::string credential_variable(const char* name) {
+  const auto* value = std::getenv(name);
+  if (value != nullptr && *value == '\0')
+    throw std::invalid_argument{std::string{name} + " is set, but empty; give it a value, or unset it"};
+  return environment(name);
 }
 
 std::string_view trimmed(std::string_view text) {
@@ -160,6 +169,7 @@ credentials read_curl_config(const std::string& file) {
         out.token = checked_token(text, source);
     }
   }
+  out.crl = revocation_list_for(out.ca, out.crl);
   return out;
 }
 
@@ -191,8 +201,7 @@ credentials read_identity(const std::string& identity) {
     out.key = readable(stem + ".key", source);
   }
   out.ca = readable(folder_of(stem) + "ca.pem", source);
-  if (const auto crl = folder_of(stem) + "crl.pem"; path_exists(crl))
-    out.crl = crl;
+  out.crl = revocation_list_for(out.ca, {});
   return out;
 }
 
@@ -204,14 +213,22 @@ std::string chosen_endpoints(const choices& chosen, const std::string& fallback)
 credentials chosen_credentials(const choices& chosen) {
   auto config = chosen.curl_config;
   auto identity = chosen.identity;
-  if (config.empty() && identity.empty()) {
-    config = environment("QUORATE_CURL_CONF");
-    identity = environment("QUORATE_IDENTITY");
-  }
-  auto out = !config.empty()     ? read_curl_config(config)
-             : !identity.empty() ? read_identity(identity)
-                                 : credentials{};
-  const auto token_file = chosen.token_file.empty() ? environment("QUORATE_TOKEN_FILE") : chosen.token_file;
+  auto token_file = chosen.token_file;
+  if (config.empty() && identity.empty())
+    identity = credential_variable("QUORATE_IDENTITY");
+  // The shell's other variables must not turn a program with an identity into another user.
+  if (identity.empty() && config.empty())
+    config = credential_variable("QUORATE_CURL_CONF");
+  if (identity.empty() && token_file.empty())
+    token_file = credential_variable("QUORATE_TOKEN_FILE");
+  // The container image sets it for its own node.
+  if (const auto own = environment("QUORATE_DEFAULT_IDENTITY");
+      identity.empty() && config.empty() && token_file.empty() && chosen.endpoints.empty() &&
+      environment("QUORATE_ENDPOINTS").empty() && !own.empty() && path_exists(own + ".pem"))
+    identity = own;
+  auto out = !identity.empty() ? read_identity(identity)
+             : !config.empty() ? read_curl_config(config)
+                               : credentials{};
   if (!token_file.empty()) {
     out.token = read_token_file(token_file);
     out.token_file = token_file;

@@ -23,7 +23,7 @@ struct credentials {
 
 /// Reads `cacert`, `cert`, `key`, `crlfile`, `user`, `oauth2-bearer` and a bearer `header` from a config file
 /// of curl, and ignores other options. A relative path is looked up in the working directory, as curl does,
-/// and then beside the config file. Throws std::invalid_argument, also if a file that it names is unreadable.
+/// and then beside the config file. `crlfile` defaults to crl.pem beside `cacert`. Throws std::invalid_argument, also if a file that it names is unreadable.
 [[nodiscard]] credentials read_curl_config(const std::string& file);
 
 /// Returns the trimmed lines of a UTF-8 file of at most 1 MiB. Throws std::invalid_argument.
@@ -49,8 +49,8 @@ struct choices {
 [[nodiscard]] std::string chosen_endpoints(const choices& chosen,
                                            const std::string& fallback = "127.0.0.1:8101");
 
-/// Loads the credentials. A choice has precedence over the environment, and at the same level a curl config
-/// file has precedence over an identity. A token file adds its token to either. Throws std::invalid_argument.
+/// Loads the credentials. A choice has precedence over the environment, and at the same level an identity over a
+/// curl config file. A token file adds its token to either, but one from the environment not to an identity. Throws std::invalid_argument.
 [[nodiscard]] credentials chosen_credentials(const choices& chosen);
 
 }  // namespace quorate::http_client

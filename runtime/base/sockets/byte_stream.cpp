@@ -42,6 +42,7 @@ public:
   [[nodiscard]] bool ready() const override { return inner_->ready(); }
   bool holds() override { return inner_->holds(); }
   [[nodiscard]] std::string_view principal() const override { return inner_->principal(); }
+  [[nodiscard]] const certificate_facts& certificate() const override { return inner_->certificate(); }
   void allow_abrupt_end() override { inner_->allow_abrupt_end(); }
 
 private:

@@ -9,6 +9,7 @@
 #include <functional>
 #include <memory>
 #include <span>
+#include <string>
 #include <string_view>
 
 namespace quorate {
@@ -26,6 +27,13 @@ struct transfer {
   /// Of reads that have moved something: the stream holds more, of which the descriptor will say nothing.
   bool more = false;
 };
+
+/// What access control needs to know of a client's certificate, beside its identity.
+struct certificate_facts {
+  std::uint64_t issued_ms = UINT64_MAX;  ///< since 1970; the default stands for no certificate
+  std::string id = {};                   ///< names its issuer and serial number
+};
+inline const certificate_facts no_certificate_facts{};
 
 /// One connection over a descriptor, which somebody else, mostly an event loop, waits for and closes: reads
 /// and writes of what an edge or a peer says, whatever that becomes on the way. Nothing here waits, throws or
@@ -50,6 +58,7 @@ public:
   [[nodiscard]] virtual bool holds() { return true; }
   /// Who the other side has proven to be; empty: nobody has asked it to.
   [[nodiscard]] virtual std::string_view principal() const { return {}; }
+  [[nodiscard]] virtual const certificate_facts& certificate() const { return no_certificate_facts; }
   /// From now on, the end of the TCP stream counts as `closed`, even if the protocol above it has not announced that.
   virtual void allow_abrupt_end() {}
 };

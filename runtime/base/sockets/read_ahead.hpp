@@ -49,6 +49,7 @@ public:
   [[nodiscard]] bool ready() const override { return below_->ready(); }
   [[nodiscard]] bool holds() override { return below_->holds(); }
   [[nodiscard]] std::string_view principal() const override { return below_->principal(); }
+  [[nodiscard]] const certificate_facts& certificate() const override { return below_->certificate(); }
 
 private:
   const std::unique_ptr<byte_stream> below_;

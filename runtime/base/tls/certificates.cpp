@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/base/tls/certificates.hpp"
 
+#include "runtime/base/tls/certificate_serial.hpp"
 #include "runtime/base/tls/issued_certificates.hpp"
 #include "runtime/encoding/utc_time.hpp"
 
@@ -49,12 +50,7 @@ own_certificate blank_certificate(EVP_PKEY* key, const std::string& name, std::c
                                   std::chrono::hours valid) {
   own_certificate out{X509_new()};
   X509_set_version(out.get(), 2);
-  std::array<unsigned char, 16> number{};
-  RAND_bytes(number.data(), static_cast<int>(number.size()));
-  number[0] &= 0x7f;
-  auto* serial = BN_bin2bn(number.data(), static_cast<int>(number.size()), nullptr);
-  BN_to_ASN1_INTEGER(serial, X509_get_serialNumber(out.get()));
-  BN_free(serial);
+  draw_serial(out.get());
   // Clocks differ a little.
   const auto from = std::chrono::duration_cast<std::chrono::seconds>(begins).count() - 300;
   X509_gmtime_adj(X509_getm_notBefore(out.get()), from);

@@ -232,9 +232,13 @@ std::string etcd_certificates::log_phrase(stream_side side, bool breaks_rule) co
 
 std::string etcd_certificates::identity_of(X509* certificate, const std::string& common_name,
                                            stream_side side) const {
+  // A client's certificate has no host either, and may come from the same CA.
+  const auto is_like_own = [&] {
+    return pem::request_of(certificate).hosts.empty() && for_dialling_ &&
+           pem::request_of(SSL_CTX_get0_certificate(for_dialling_.get())).hosts.empty();
+  };
   if (rules_.is_for_peers)
-    return side == stream_side::accepted &&
-                   (rules_.accepts_any_host || pem::request_of(certificate).hosts.empty())
+    return side == stream_side::accepted && (rules_.accepts_any_host || is_like_own())
                ? std::string{node_prefix}.append(any_peer_host)
                : peer_principal_of(certificate);
   const auto names_user = rules_.names_users && is_user_name(common_name);

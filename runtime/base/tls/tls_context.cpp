@@ -19,8 +19,8 @@ namespace {
 std::string look_of(const tls_files& files) {
   std::string out;
   const auto etcd = files.etcd ? *files.etcd : etcd_tls{};
-  for (const auto& path : {files.ca, files.certificate, files.key, files.crl, files.users_ca, files.token,
-                           etcd.dial_certificate, etcd.dial_key}) {
+  for (const auto& path : {files.ca, files.certificate, files.key, files.revocations(), files.users_ca,
+                           files.token, etcd.dial_certificate, etcd.dial_key}) {
     struct stat about = {};
     if (path.empty() || ::stat(path.c_str(), &about) != 0) {
       out += "-;";
@@ -84,6 +84,10 @@ std::chrono::seconds tls_context::left() const {
 
 std::vector<certificate_expiry> tls_context::expiries() const {
   return now().first->expiries();
+}
+
+bool tls_context::is_revoked(std::string_view id) const {
+  return now().first->is_revoked(id);
 }
 
 std::variant<tls_context::renewal, failure> tls_context::renew() {

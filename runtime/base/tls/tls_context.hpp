@@ -4,6 +4,7 @@
 
 #include "actors/errors.hpp"
 #include "runtime/base/sockets/byte_stream.hpp"
+#include "runtime/base/sockets/revocation_list.hpp"
 #include "runtime/base/tls/certificate_expiry.hpp"
 
 #include <atomic>
@@ -28,7 +29,7 @@ struct tls_files {
   std::string ca;             ///< who signs certificates of this cluster; of several, each may
   std::string certificate;    ///< this process's, and what lies between it and the ca
   std::string key;            ///< its private key, which nobody else may be able to read
-  std::string crl = {};       ///< revoked certificates; empty: none is
+  std::string crl = {};       ///< revoked certificates; empty: crl.pem beside `ca`, if there is one
   std::string users_ca = {};  ///< a further CA, which signs only certificates of users
   /// A user's token, which he shows to nodes instead of a certificate: then there is no `certificate` and no `key`.
   std::string token = {};
@@ -38,6 +39,8 @@ struct tls_files {
   std::shared_ptr<const etcd_tls> etcd =
       {};  ///< set in etcd mode, where it replaces the rules of `tls_context`
   [[nodiscard]] bool any() const { return !ca.empty() || !certificate.empty() || !key.empty(); }
+  /// The revocation list that counts now; empty if there is none. Etcd mode has no default.
+  [[nodiscard]] std::string revocations() const { return etcd ? crl : revocation_list_for(ca, crl); }
 };
 
 /// Makes TLS 1.3 of connections. Who somebody is stands in his certificate, as the one URI among its alternative names:
@@ -67,6 +70,9 @@ public:
   [[nodiscard]] std::chrono::seconds left() const;
   /// The certificates of that chain, the own one first, followed by the user CA if there is one.
   [[nodiscard]] std::vector<certificate_expiry> expiries() const;
+
+  /// Whether the revocation list has the certificate with this certificate_facts::id.
+  [[nodiscard]] bool is_revoked(std::string_view id) const;
 
   enum class renewal : std::uint8_t { unchanged, renewed };
   /// Reads the files again where one of them is another one than before. What does not fit together changes nothing.

@@ -3,6 +3,7 @@
 
 #include "actors/access.hpp"
 #include "actors/user_name.hpp"
+#include "runtime/base/tls/certificate_serial.hpp"
 #include "runtime/base/tls/etcd_certificates.hpp"
 #include "runtime/base/tls/name_encoding.hpp"
 #include "runtime/base/tls/own_certificate_check.hpp"
@@ -215,9 +216,12 @@ tls_material::result tls_material::load(const tls_files& files, const std::strin
   if (auto wrong = check_key_file(files.token.empty() ? files.key : files.token);
       wrong && !files.read_token && !files.etcd)
     return std::move(*wrong);
-  for (const auto& path : {files.ca, files.users_ca, files.crl, files.certificate, files.key})
+  const auto crl = files.revocations();
+  for (const auto& path : {files.ca, files.users_ca, crl, files.certificate, files.key})
     if (!path.empty() && ::access(path.c_str(), R_OK) != 0)
       return bad(path + " cannot be read: " + std::strerror(errno));
+  out->revoked_ = revoked_certificate_ids(crl);
+  ERR_clear_error();
   if (files.etcd) {
     out->etcd_ = std::make_shared<etcd_certificates>();
     if (auto wrong = out->etcd_->load(context, files))
@@ -239,10 +243,10 @@ tls_material::result tls_material::load(const tls_files& files, const std::strin
     out->users_ca_admin_ = files.users_ca_admin;
     out->find_outside_keys(files);
   }
-  if (!files.crl.empty())
+  if (!crl.empty())
     for (auto* store : {all, out->nodes_, out->users_})
       if (store != nullptr)
-        if (auto wrong = add_revocations(store, files.crl))
+        if (auto wrong = add_revocations(store, crl))
           return std::move(*wrong);
   if (!files.token.empty()) {
     if (files.read_token)

@@ -5,6 +5,7 @@
 #include "runtime/base/tls/tls_context.hpp"
 
 #include <ctime>
+#include <set>
 
 struct evp_pkey_st;
 struct ssl_st;
@@ -50,6 +51,7 @@ public:
   [[nodiscard]] std::time_t ends() const { return ends_; }
   /// See tls_context.
   [[nodiscard]] const std::vector<certificate_expiry>& expiries() const { return expiries_; }
+  [[nodiscard]] bool is_revoked(std::string_view id) const { return revoked_.contains(id); }
   /// See identity_of.
   [[nodiscard]] std::variant<std::string, failure> identity_in(x509_st* certificate) const {
     return identity_of(certificate, cluster_);
@@ -87,6 +89,7 @@ private:
   std::string token_;
   std::time_t ends_ = 0;
   std::vector<certificate_expiry> expiries_;
+  std::set<std::string, std::less<>> revoked_;
 };
 
 }  // namespace quorate

@@ -3,6 +3,7 @@
 
 #include "actors/access.hpp"
 #include "runtime/base/sockets/refusals.hpp"
+#include "runtime/base/tls/certificate_serial.hpp"
 #include "runtime/base/tls/etcd_certificates.hpp"
 
 #include <openssl/bio.h>
@@ -211,6 +212,7 @@ bool tls_stream::identify(x509_st* certificate, stack_st_X509* between) {
     rejection_ = "its certificate is not accepted: " + why;
   else
     principal_ = std::move(identity);
+  certificate_ = facts_of_certificate(certificate);
   return rejection_.empty();
 }
 

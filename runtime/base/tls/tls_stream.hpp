@@ -39,6 +39,7 @@ public:
     // During the handshake, the peer has shown its certificate before it proves that it has the key.
     return state_ == state::shaking ? std::string_view{} : principal_;
   }
+  [[nodiscard]] const certificate_facts& certificate() const override { return certificate_; }
 
 private:
   enum class state : std::uint8_t {
@@ -86,6 +87,7 @@ private:
   bool accepts_common_name_ = false;
   std::size_t key_updates_ = 0;
   std::string principal_;
+  certificate_facts certificate_;
   std::string rejection_;
   peer_check check_peer_;
   std::string token_;  ///< as far as it has come

@@ -34,6 +34,8 @@ void check_and_submit(context& node, const grpc_call_ptr& call, const principal&
     return node.reply(*call, node.local_revision());
   if (const auto why = node.access().check_level(wanted->change))
     return fail(*call, error_of(*why));
+  if (const auto why = node.access().complete(wanted->change, who))
+    return static_cast<void>(succeeded(*call, {{}, why->code, payload{why->body}}));
   if (rules && wanted->change.has_edit())
     match_stored_grant(*rules, *wanted->change.mutable_edit());
   if (!wanted->password)

@@ -31,7 +31,8 @@ bool authenticate_call(request_guard& guard, const grpc_call& call) {
   // As in etcd, a token overrides the certificate.
   if (!token.empty())
     return guard.authenticate({.token = token, .has_certificate = !call.peer_identity().empty()});
-  return guard.authenticate({.certificate = call.peer_identity()});
+  return guard.authenticate(
+      {.certificate = call.peer_identity(), .certificate_issued_ms = call.certificate_issued_ms()});
 }
 
 std::string_view audit_outcome_of(grpc_code code) {
@@ -233,7 +234,7 @@ void context::deliver(std::vector<client_reply> replies) {
 }
 
 void context::report(const grpc_call& call, const request_result& result) {
-  auto trace = read_traceparent(call.metadata("traceparent"));
+  auto trace = read_trace_context(call.metadata("traceparent"), call.metadata("tracestate"));
   if (!trace)
     trace = channel_.reporter().sample();
   const time_point began = call.started().time_since_epoch();
@@ -253,6 +254,7 @@ void context::report(const grpc_call& call, const request_result& result) {
   if (trace && trace->sampled) {
     report.trace = std::move(trace->trace);
     report.parent = std::move(trace->parent);
+    report.tracestate = std::move(trace->state);
   }
   channel_.reporter().report(std::move(report));
 }

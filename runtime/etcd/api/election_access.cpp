@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/etcd/api/election_access.hpp"
 
+#include "runtime/etcd/api/lasting_identity.hpp"
+
 #include <utility>
 
 namespace quorate::etcd {
@@ -25,7 +27,7 @@ std::optional<error> access_monitor::denial() {
     return std::nullopt;
   if (who_.name.empty())
     return errors::no_user;
-  if (!rules->renew(who_))
+  if (!keeps_identity(*rules, who_))
     return who_.token != 0 ? errors::invalid_token : errors::forbidden;
   if (rules->refuse(who_, needs_))
     return errors::forbidden;

@@ -31,8 +31,6 @@ public:
     }
     summary_.malformed |= in.malformed();
     summary_.empty_operation |= kind == kv_message::operation && out_.size() == size_before;
-    if (kind == kv_message::delete_range)
-      append_number(out_, kvs::msg::DeleteRange::kPartsFieldNumber, kvs::msg::DeleteRange::IF_TOO_LARGE);
     summary_.writes += kind == kv_message::put || kind == kv_message::delete_range ? 1 : 0;
     summary_.ranges += kind == kv_message::range ? 1 : 0;
     summary_.serializable_ranges += serializable ? 1 : 0;

@@ -2,7 +2,6 @@
 // etcd's KV service.
 #include "runtime/etcd/api/etcd.pb.h"
 #include "runtime/etcd/api/kv_codec.hpp"
-#include "runtime/etcd/api/large_delete.hpp"
 #include "runtime/etcd/api/large_range.hpp"
 #include "runtime/etcd/api/request_check.hpp"
 #include "runtime/etcd/api/services.hpp"
@@ -33,11 +32,8 @@ request_kind read_kind_of(const request_summary& summary) {
 
 /// Responds with the member `Field` of a kvs::msg::Answer.
 template <std::uint32_t Field, void (*Append)(std::string&, std::string_view)>
-void respond_to_write(context& node, const grpc_call_ptr& call, const payload& request, const principal& who,
+void respond_to_write(context& node, const grpc_call_ptr& call, const payload&, const principal&,
                       std::string_view answer) {
-  if (Field != kvs::msg::Answer::kPutFieldNumber &&
-      continue_large_delete(node, call, request, who, answer, respond_to_write<Field, Append>))
-    return;
   if (Field == kvs::msg::Answer::kTxnFieldNumber)
     node.traffic().count_operations(bytes_in(answer, Field));
   node.reply_with(*call, revision_of_command(answer),

@@ -81,6 +81,9 @@ void begin_snapshot(context& node, const grpc_call_ptr& call, bool current) {
     return fail(*call, errors::corrupt);
   wire::SnapshotHead head;
   head.set_current(current);
+  if (const auto view = node.data().shards())
+    for (const auto& [name, keyspace] : view->map->keyspaces())
+      head.add_omitted_keyspaces(name);
   auto pieces = node.admin().backup(head);
   if (!pieces)
     return fail(*call, errors::not_executed);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/etcd/api/watch_stream.hpp"
 
+#include "runtime/etcd/api/lasting_identity.hpp"
 #include "runtime/etcd/api/wire.hpp"
 #include "runtime/machines/kv/limits.hpp"
 
@@ -254,7 +255,7 @@ void watch_stream::check_identity(const access_rules& rules) {
   if (!who_ || call_->ended())
     return;
   // After UNAVAILABLE, clients log in again and resume their watchers.
-  if (node_.access().has_expired(*who_) || (rules.judged() && !rules.renew(*who_)))
+  if (node_.access().has_expired(*who_) || (rules.judged() && !keeps_identity(rules, *who_)))
     call_->finish(grpc_code::unavailable, errors::invalid_token.text);
 }
 

@@ -62,6 +62,8 @@ public:
   [[nodiscard]] virtual const std::string& peer_address() const = 0;
   /// The identity in the client's certificate, such as "user/alice" or "node/n1"; empty without one.
   [[nodiscard]] virtual const std::string& peer_identity() const = 0;
+  /// See certificate_facts.
+  [[nodiscard]] virtual std::uint64_t certificate_issued_ms() const = 0;
   /// Unique among the connections of the server.
   [[nodiscard]] virtual std::uint64_t connection_id() const = 0;
   [[nodiscard]] virtual bool is_json() const = 0;

@@ -172,6 +172,7 @@ void grpc_connection::receive(std::string_view bytes) {
 
 void grpc_connection::begin_session(http_version version) {
   peer_->identity = stream_->principal();
+  peer_->certificate_issued_ms = stream_->certificate().issued_ms;
   idle_at_ = loop_.now() + loop_.options().idle_timeout;
   check_at(idle_at_);
   const auto& user_of = loop_.hooks().user_of_connection;

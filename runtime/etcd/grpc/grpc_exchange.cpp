@@ -102,7 +102,7 @@ std::string_view grpc_exchange::field(std::string_view name) const {
 }
 
 std::string_view grpc_exchange::metadata(std::string_view name) const {
-  const auto is_plain = name == "authorization" || name == "traceparent";
+  const auto is_plain = name == "authorization" || name == "traceparent" || name == "tracestate";
   if (const auto value = field(name); is_grpc_ || (is_plain && !value.empty()))
     return value;
   return field(std::string{"grpc-metadata-"}.append(name));
@@ -249,6 +249,10 @@ bool grpc_exchange::check_http_request() {
                   415);
   if (route_.json ? verb_ != verb::post : verb_ != verb::get && verb_ != verb::head)
     return refuse(grpc_code::unimplemented, "Method Not Allowed", 405);
+  if (const auto& allows_host = connection_->loop().options().allows_host;
+      route_.json && allows_host && !allows_host(field("host")))
+    return refuse(grpc_code::permission_denied,
+                  "unknown host name; list it in cluster.allowed-hosts or --host-whitelist", 421);
   const auto& allowed = connection_->loop().options().allowed_origins;
   const auto origin = field("origin");
   if (route_.json &&

@@ -19,6 +19,7 @@ struct grpc_peer {
   std::uint64_t id = 0;
   std::string address;
   std::string identity;
+  std::uint64_t certificate_issued_ms = UINT64_MAX;
   std::atomic<std::size_t> calls{0};                    ///< objects that still exist
   std::shared_ptr<std::atomic<std::size_t>> all_calls;  ///< the same for the whole server
   /// The memory of the server's calls without credentials that have ended, but that a service still holds.
@@ -53,6 +54,7 @@ public:
   [[nodiscard]] std::string_view query() const override { return field("?"); }
   [[nodiscard]] const std::string& peer_address() const override { return peer_->address; }
   [[nodiscard]] const std::string& peer_identity() const override { return peer_->identity; }
+  [[nodiscard]] std::uint64_t certificate_issued_ms() const override { return peer_->certificate_issued_ms; }
   [[nodiscard]] std::uint64_t connection_id() const override { return peer_->id; }
   [[nodiscard]] bool is_json() const override { return !is_grpc_ && route_.json; }
   [[nodiscard]] clock::time_point started() const override { return started_; }

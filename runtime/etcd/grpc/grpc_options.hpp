@@ -55,6 +55,8 @@ struct grpc_options {
   bool is_stand_in = false;
   /// The web pages that may POST to the JSON gateway, unless Sec-Fetch-Site marks the request as cross-site.
   std::vector<std::string> allowed_origins = {};
+  /// Whether the JSON gateway serves a request with this Host header. Optional; see host_filter.
+  std::function<bool(std::string_view host)> allows_host = {};
 };
 
 }  // namespace quorate

@@ -33,7 +33,7 @@ constexpr flag known_flags[] = {
     {"auto-tls", used, "false", "without --cert-file, create a self-signed certificate"},
     {"peer-auto-tls", used, "false", "the same for peers, which are then not verified"},
     {"self-signed-cert-validity", used, "1", "years"},
-    {"host-whitelist", used, "*", "a list is refused unless all client URLs have TLS"},
+    {"host-whitelist", used, "*", "the host names that the JSON gateway serves without TLS and users"},
     {"peer-cert-file", used, "", "the certificate for https peer URLs"},
     {"peer-key-file", used, "", "its key"},
     {"peer-client-cert-file", used, "", "another certificate for dialling peers"},

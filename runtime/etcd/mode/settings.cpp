@@ -84,6 +84,21 @@ void warn_of(const flag_values& flags, std::initializer_list<const char*> names,
       out.warnings.push_back(std::string{"--"} + name + " has no effect " + condition);
 }
 
+/// The flags `names` ask for authentication, which etcd would silently leave out under `condition`.
+void refuse_any_of(const flag_values& flags, std::initializer_list<const char*> names,
+                   const std::string& condition) {
+  for (const auto* name : names)
+    if (is_given(flags, name))
+      throw bad_setting{std::string{"--"} + name + " cannot be enforced " + condition};
+}
+
+/// A unix socket or loopback URL beside an https one is a deliberate way in for the machine's own programs.
+bool admits_without_tls(const std::vector<service_url>& listeners) {
+  return std::ranges::none_of(listeners, &service_url::is_encrypted) ||
+         std::ranges::any_of(listeners,
+                             [](const service_url& url) { return !url.is_encrypted && !url.is_local(); });
+}
+
 /// `prefix` is that of the flags.
 bool signs_itself(const flag_values& flags, const std::string& prefix) {
   return flags.is_on(prefix + "auto-tls") && !flags.has(prefix + "cert-file") &&
@@ -121,9 +136,14 @@ tls_files tls_files_of(const flag_values& flags, const settings& resolved, etcd_
 void read_client_tls(const flag_values& flags, settings& out) {
   const auto checks = {"client-cert-auth", "trusted-ca-file", "client-crl-file", "client-cert-allowed-cn",
                        "client-cert-allowed-hostname"};
+  if (admits_without_tls(out.client_listeners))
+    refuse_any_of(flags, checks, "on an http client URL: use https there, or remove the flag");
   if (!std::ranges::all_of(out.client_listeners, &service_url::is_encrypted)) {
-    if (std::ranges::count(comma_separated(flags.text("host-whitelist")), "*") == 0)
-      throw bad_setting{"--host-whitelist is not supported: use only https client URLs instead"};
+    out.hosts.names.clear();
+    for (const auto& name : comma_separated(flags.text("host-whitelist")))
+      out.hosts.names.push_back(host_name(name).value_or(name));
+    if (out.hosts.names.empty())
+      out.hosts = {};
     warn_of(flags, checks, "on client URLs without TLS, where clients need no certificate", out);
   }
   if (std::ranges::none_of(out.client_listeners, &service_url::is_encrypted) &&
@@ -135,11 +155,9 @@ void read_client_tls(const flag_values& flags, settings& out) {
     throw bad_setting{
         "client TLS key/cert (--cert-file, --key-file) must be provided for metrics secure url"};
   if (signs_itself(flags, ""))
-    warn_of(flags, checks, "with --auto-tls, where clients need no certificate", out);
-  else if (!flags.has("trusted-ca-file") && flags.is_on("client-cert-auth"))
-    out.warnings.emplace_back("without --trusted-ca-file, --client-cert-auth trusts all of the system's CAs");
+    refuse_any_of(flags, checks, "with --auto-tls: give --cert-file and --key-file, or remove the flag");
   else if (!flags.has("trusted-ca-file"))
-    warn_of(flags, checks, "without --trusted-ca-file", out);
+    refuse_any_of(flags, checks, "without --trusted-ca-file: name the clients' CA, or remove the flag");
   out.client_tls =
       tls_files_of(flags, out,
                    {.names_users = flags.is_on("client-cert-auth"),
@@ -150,10 +168,17 @@ void read_client_tls(const flag_values& flags, settings& out) {
 void read_peer_tls(const flag_values& flags, settings& out) {
   const auto checks = {"peer-client-cert-auth", "peer-trusted-ca-file", "peer-cert-file",
                        "peer-crl-file",         "peer-cert-allowed-cn", "peer-cert-allowed-hostname"};
+  // The other flags also serve for dialling, while a cluster changes to https.
+  const auto demands = {"peer-client-cert-auth", "peer-cert-allowed-cn", "peer-cert-allowed-hostname"};
+  if (admits_without_tls(out.peer_listeners))
+    refuse_any_of(flags, demands, "on an http peer URL: use https there, or remove the flag");
   if (!std::ranges::all_of(out.peer_listeners, &service_url::is_encrypted))
     warn_of(flags, checks, "on http peer URLs, where peers need no certificate", out);
+  if (!flags.has("peer-trusted-ca-file"))
+    refuse_any_of(flags, demands, "without --peer-trusted-ca-file: name the peers' CA, or remove the flag");
   if (signs_itself(flags, "peer-"))
-    warn_of(flags, checks, "with --peer-auto-tls, which does not verify peers", out);
+    refuse_any_of(flags, checks,
+                  "with --peer-auto-tls: give --peer-cert-file and --peer-key-file, or remove the flag");
   else if (!flags.has("peer-cert-file") &&
            std::ranges::none_of(out.peer_listeners, &service_url::is_encrypted))
     return;

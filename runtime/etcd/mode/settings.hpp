@@ -3,6 +3,7 @@
 #pragma once
 
 #include "runtime/base/log/logging.hpp"
+#include "runtime/base/sockets/host_filter.hpp"
 #include "runtime/base/sockets/service_url.hpp"
 #include "runtime/base/tls/etcd_tls.hpp"
 #include "runtime/etcd/mode/flag_values.hpp"
@@ -40,6 +41,7 @@ struct settings {
   bool has_jwt = false;  ///< the lifetime counts from the login
   unsigned bcrypt_cost = 0;
   bool serves_json = true;
+  host_filter hosts;  ///< for the JSON gateway
 
   log_level level = log_level::info;
   log_target log;

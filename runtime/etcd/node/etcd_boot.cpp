@@ -6,6 +6,7 @@
 #include "runtime/etcd/node/etcd_database.hpp"
 #include "runtime/etcd/node/member_folder.hpp"
 #include "runtime/members/founding.hpp"
+#include "runtime/members/level_schedule.hpp"
 #include "runtime/members/listings.hpp"
 #include "runtime/members/reserved_disks.hpp"
 
@@ -47,7 +48,10 @@ status etcd_boot::plan_and_import(const node_storage& storage, const cluster_spe
 
 bool etcd_boot::on_founded(const founded& cluster) const {
   // Until now, etcd could have continued with its own files.
-  auto failed = migration::member_folder{settings_->data_dir, settings_->wal_dir}.seal();
+  const migration::member_folder folder{settings_->data_dir, settings_->wal_dir};
+  auto failed = folder.seal();
+  if (!failed && std::max(cluster.level, stored_level_) > level_schedule::rollback_level)
+    failed = folder.forbid_copying();
   const auto reserved = reserved_disk(plan_.snapshot(), disk_->node());
   const auto own = std::ranges::find(cluster.members, cluster.self, &member::id);
   const auto was_absent = own != cluster.members.end() && own->disk == reserved && disk_->disk() != reserved;
@@ -71,6 +75,7 @@ status etcd_boot::prepare(const node_storage& storage, cluster_spec& spec, const
                    "the imported state in " + settings_->data_dir +
                        " is lost; replace this member, or restore the snapshot on every member"};
   const auto record = storage.epoch().value_or(wire::Epoch{});
+  stored_level_ = record.level();
   if (const auto* updated = listing_of(record, storage.disk->disk());
       updated != nullptr && !updated->peer_urls().empty())
     *plan_.mutable_peers(0)->mutable_urls() = updated->peer_urls();

@@ -54,6 +54,7 @@ private:
   etcd_mode::Bootstrap plan_;
   const data_directory* disk_ = nullptr;
   bool is_blank_ = false;
+  std::uint32_t stored_level_ = 0;
 };
 
 }  // namespace quorate

@@ -7,6 +7,7 @@
 #include "runtime/etcd/node/etcd_module.hpp"
 #include "runtime/etcd/node/etcd_ports.hpp"
 #include "runtime/observe/metrics_page.hpp"
+#include "runtime/recovery/configured_http.hpp"
 #include "runtime/server/node_access.hpp"
 
 #include <algorithm>
@@ -93,6 +94,11 @@ public:
     grpc_options port;
     port.connections_max = with.connections_max;
     port.allowed_origins = with.node.spec.allowed_origins;
+    port.allows_host = [hosts = with.node.etcd ? with.node.etcd->settings().hosts
+                                               : configured_hosts(with.node.spec),
+                        control = with.access.control()](std::string_view host) {
+      return hosts.allows(host) || (control->rules() && control->rules()->judged());
+    };
     port.warn = [this](const std::string& line) { log_->write(severity::warning, "etcd", line); };
     if (with.node.etcd)
       with.node.etcd->configure(settings, port);

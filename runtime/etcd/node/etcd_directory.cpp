@@ -1,10 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What etcd mode does to a used data directory before the node starts.
+#include "runtime/base/sockets/host_port.hpp"
 #include "runtime/etcd/node/etcd_boot.hpp"
 #include "runtime/etcd/node/member_folder.hpp"
 #include "runtime/members/founding.hpp"
 #include "runtime/recovery/offline.hpp"
 #include "runtime/storage/file_owner.hpp"
+#include "runtime/transport/connect.hpp"
+
+#include <unistd.h>
 
 namespace quorate {
 
@@ -30,6 +34,12 @@ status seal_released_directory(const etcd_mode::settings& resolved, node_storage
   return old.bootstrap().value_or(wire::Hello{}).phase() == wire::Hello::FOUNDED
              ? migration::member_folder{resolved.data_dir, resolved.wal_dir}.seal()
              : status{};
+}
+
+bool accepts_connections(const std::string& address) {
+  const auto place = split_endpoint(address);
+  const auto socket = place ? connect_to(place->first, place->second, std::chrono::seconds{1}) : -1;
+  return socket >= 0 && ::close(socket) == 0;
 }
 
 }  // namespace
@@ -84,7 +94,7 @@ status upgrade_etcd_directory(etcd_mode::settings& resolved) {
 }
 
 status force_new_cluster(const etcd_mode::settings& resolved, std::vector<std::string>& warnings) {
-  // 0.3.0 ignored a flag that stayed on the command line, and an upgrade must not throw out members.
+  // A flag that stays on the command line must not throw out the members that were added since.
   const auto mark = data_directory::within_etcds(resolved.data_dir) / "force-new-cluster.done";
   if (!resolved.forces_new_cluster)
     return durable_files{system_calls::real()}.remove(mark);
@@ -94,11 +104,20 @@ status force_new_cluster(const etcd_mode::settings& resolved, std::vector<std::s
     return std::nullopt;
   }
   data_summary data;
-  if (auto failed = take_value(summarize_data(resolved.data_dir), data); failed || !data.has_other_nodes)
+  if (auto failed = take_value(summarize_data(resolved.data_dir), data))
     return failed;
-  warnings.push_back("--force-new-cluster: this is now the only member; writes beyond index " +
-                     std::to_string(data.index) + " are lost. Remove the flag before you add members");
-  return force_confirmed_epoch(resolved.data_dir, data.cluster);
+  if (2 * static_cast<std::size_t>(std::ranges::count_if(data.other_members, accepts_connections)) >
+      data.members.size())
+    return failure{errc::bad_config,
+                   "--force-new-cluster: a majority of the members is running, and would go on "
+                   "with other data; remove the flag, or stop them first"};
+  if (data.has_other_nodes) {
+    warnings.push_back("--force-new-cluster: this is now the only member; writes beyond index " +
+                       std::to_string(data.index) + " are lost");
+    if (auto failed = force_confirmed_epoch(resolved.data_dir, data.cluster))
+      return failed;
+  }
+  return durable_files{system_calls::real()}.replace(mark, "");
 }
 
 }  // namespace quorate

@@ -4,6 +4,7 @@
 #include "runtime/storage/data_directory.hpp"
 
 #include <fcntl.h>
+#include <sys/stat.h>
 
 #include <algorithm>
 #include <array>
@@ -42,6 +43,8 @@ void must(const status& failed) {
 }  // namespace
 
 bool member_folder::is_sealed() const {
+  if (std::error_code ignored; fs::is_socket(root_ / sealed_file, ignored))
+    return true;
   const auto read = files_.read_whole(root_ / sealed_file, seal_text.size());
   const auto* text = std::get_if<std::optional<std::string>>(&read);
   return text != nullptr && *text == seal_text;
@@ -102,6 +105,21 @@ status member_folder::seal() const try {
   return std::nullopt;
 } catch (const std::runtime_error& why) {
   return failure{errc::io_failed, std::string{"etcd's files cannot be set aside: "} + why.what()};
+}
+
+status member_folder::forbid_copying() const {
+  const auto file = root_ / sealed_file;
+  const auto next = fs::path{file} += ".socket";
+  std::error_code ignored;
+  if (fs::is_socket(file, ignored) || !is_sealed())
+    return std::nullopt;
+  fs::remove(next, ignored);
+  // A file system without sockets keeps the text.
+  if (::mknod(next.c_str(), S_IFSOCK | S_IRUSR | S_IWUSR, 0) != 0)
+    return std::nullopt;
+  if (files_.calls().rename(next, file) != 0)
+    return durable_files::cannot(file, "replaced");
+  return files_.sync_directory(file.parent_path());
 }
 
 void member_folder::move_or_link(const fs::path& from, std::vector<std::string>& warnings) const {

@@ -27,6 +27,9 @@ public:
   /// Moves etcd's files into a subfolder `etcd-original` of their folders, each of which may be on a disk of its own.
   /// The database's name is never missing, because etcd would then create a new one.
   [[nodiscard]] status seal() const;
+  /// Replaces the text with a socket, so that a script which copies etcd's database fails. Installers still find a file that is no
+  /// directory. \pre the cluster cannot roll back to 0.6.0, which takes that for another database
+  [[nodiscard]] status forbid_copying() const;
   /// Moves the files that 0.3.0 kept beside `member/`, if any, into it. Links and mount points stay, with a link to them
   /// and a line in `warnings`. \pre the data directory is locked, and sealed if its cluster has formed
   [[nodiscard]] status take_node_files(std::vector<std::string>& warnings) const;

@@ -16,6 +16,8 @@ namespace quorate {
 inline constexpr std::uint32_t workflows_level = 8;
 /// The feature level of workflow_wire::Extension, of the index of tasks, and of run IDs that survive a restore.
 inline constexpr std::uint32_t run_control_level = 9;
+/// The feature level from which a run keeps a signal's idempotency key after its response.
+inline constexpr std::uint32_t lasting_signal_keys_level = 10;
 
 /// The only maps of a workflow that belong to no entity. Their keys are those of runs.
 inline constexpr std::string_view stopped_runs_map = "stopped runs";

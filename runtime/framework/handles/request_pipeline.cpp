@@ -3,7 +3,6 @@
 
 #include "actors/limits.hpp"
 #include "actors/prng.hpp"
-#include "runtime/access/restricted_mode.hpp"
 #include "runtime/machines/sequenced_services.hpp"
 
 #include <algorithm>
@@ -17,8 +16,7 @@ constexpr std::size_t pipelining_senders_max = 4'096;
 constexpr duration sequencing_retry = std::chrono::minutes{1};
 
 bool cannot_sequence(const backend::response& response) {
-  return (response.code == errc::invalid_command && response.body.view() == sequencing_unsupported) ||
-         (response.code == errc::forbidden && response.body.view() == restricted_mode::rejection);
+  return response.code == errc::invalid_command && response.body.view() == sequencing_unsupported;
 }
 
 bool fits_sequence_header(const request_pipeline::request& r) {

@@ -122,7 +122,7 @@ void command_effects::follow_trace(std::string_view link) {
   if (rows_.level() < envelope_options_level || !trace_link::continues(link))
     return;
   trace_ = trace_link::below(link, at_.mixed_with(cause_.identity, cause_.time_ms + 1));
-  if (batch_notes::are_wanted())
+  if (batch_notes::are_wanted() && trace_link::is_sampled(link))
     notes_.spans.push_back({std::string{link}, trace_, {}, {}, {}});
 }
 

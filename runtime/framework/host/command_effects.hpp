@@ -94,6 +94,8 @@ public:
   /// Throws unless the group has `workflows_level`.
   void require_workflows() const;
   [[nodiscard]] bool is_for_client() const { return cause_.is_client; }
+  /// See `incarnation_of`.
+  [[nodiscard]] std::string incarnation() const { return incarnation_of(cause_.who); }
   /// The timer or message that is being handled. Null for a client's command.
   [[nodiscard]] const effect_wire::Letter* letter() const { return cause_.letter; }
   /// Null for a timer or a message.

@@ -14,7 +14,9 @@ constexpr std::uint8_t awaits_event_flag = 2;
 constexpr std::uint8_t has_signal_id_flag = 4;
 constexpr std::uint8_t has_start_flag = 8;
 constexpr std::uint8_t has_trace_flag = 16;
-constexpr std::uint8_t option_flags = has_signal_id_flag | has_start_flag | has_trace_flag;
+constexpr std::uint8_t has_long_trace_flag = 32;  ///< in place of has_trace_flag
+constexpr std::uint8_t trace_flags = has_trace_flag | has_long_trace_flag;
+constexpr std::uint8_t option_flags = has_signal_id_flag | has_start_flag | trace_flags;
 constexpr std::uint8_t known_flags = has_key_flag | awaits_event_flag | option_flags;
 
 void put_name(std::string& bytes, std::string_view name) {
@@ -41,13 +43,16 @@ actor_request make_actor_request(const actor_envelope& envelope, bool is_query) 
       key.size() > limits::actor_key_bytes_max || envelope.signal_id.value_or("").size() > UINT8_MAX ||
       envelope.start_name.size() > limits::message_name_bytes_max)
     return {is_query, {}, payload{std::move(bytes)}};
+  const auto has_long_trace = envelope.trace.size() > trace_link::basic_bytes;
   bytes.reserve(6 + envelope.actor.size() + envelope.message_name.size() + key.size() +
                 envelope.message.size());
   put_little(bytes, static_cast<std::uint8_t>((envelope.key ? has_key_flag : 0) |
                                               (envelope.awaits_event ? awaits_event_flag : 0) |
                                               (envelope.signal_id ? has_signal_id_flag : 0) |
                                               (envelope.start_name.empty() ? 0 : has_start_flag) |
-                                              (envelope.trace.empty() ? 0 : has_trace_flag)));
+                                              (envelope.trace.empty() ? 0
+                                               : has_long_trace       ? has_long_trace_flag
+                                                                      : has_trace_flag)));
   put_name(bytes, envelope.actor);
   put_name(bytes, envelope.message_name);
   if (envelope.key) {
@@ -61,6 +66,8 @@ actor_request make_actor_request(const actor_envelope& envelope, bool is_query) 
     put_little(bytes, static_cast<std::uint32_t>(envelope.start.size()));
     bytes += envelope.start;
   }
+  if (has_long_trace)
+    put_little(bytes, static_cast<std::uint16_t>(envelope.trace.size()));
   bytes += envelope.trace;
   bytes += envelope.message;
   return {is_query, qualified_key(envelope), payload{std::move(bytes)}};
@@ -96,18 +103,19 @@ payload with_trace(const payload& body, std::string_view link) {
              : changed;
 }
 
-bool has_trace(std::string_view body) {
+std::string_view trace_in(std::string_view body) {
   if (body.starts_with(static_cast<char>(sequence_service)) && body.size() > sequence_header_bytes)
     body.remove_prefix(sequence_header_bytes);
-  const auto flags = body.size() < 2 || body.front() != static_cast<char>(actor_service)
-                         ? 0U
-                         : static_cast<std::uint8_t>(body[1]);
-  return flags <= known_flags && (flags & has_trace_flag) != 0;
+  if (body.size() < 2 || body.front() != static_cast<char>(actor_service) || (body[1] & trace_flags) == 0)
+    return {};
+  return parse_envelope(body.substr(1)).value_or(actor_envelope{}).trace;
 }
 
 std::uint32_t level_of_envelope(std::string_view bytes) {
   // Other flags belong to the service's own requests.
   const auto flags = bytes.empty() ? 0U : static_cast<std::uint8_t>(bytes.front());
+  if (flags <= known_flags && (flags & has_long_trace_flag) != 0)
+    return trace_link::whole_context_level;
   if (flags <= known_flags && (flags & option_flags) != 0)
     return envelope_options_level;
   return awaits_event(bytes) ? event_waits_level : 0;
@@ -132,10 +140,12 @@ std::optional<actor_envelope> parse_envelope(std::string_view bytes) {
     envelope.start_name = in.take(in.little<std::uint8_t>());
     envelope.start = in.take(in.little<std::uint32_t>());
   }
-  if ((flags & has_trace_flag) != 0)
-    envelope.trace = in.take(trace_link::bytes);
+  if ((flags & trace_flags) != 0)
+    envelope.trace =
+        in.take((flags & has_long_trace_flag) != 0 ? in.little<std::uint16_t>() : trace_link::basic_bytes);
   envelope.message = in.take(in.left());
-  if (!in.ok() || flags > known_flags || envelope.key.value_or("").size() > limits::actor_key_bytes_max)
+  if (!in.ok() || flags > known_flags || envelope.key.value_or("").size() > limits::actor_key_bytes_max ||
+      envelope.trace.size() > trace_link::basic_bytes + 1 + tracestate_bytes_max)
     return std::nullopt;
   return envelope;
 }

@@ -23,7 +23,7 @@ inline constexpr std::uint32_t envelope_options_level = 9;
 
 /// The parts of a request. Format: flags (1 byte), actor and message name (each after a 1-byte length), the
 /// key if there is one (after a 2-byte length), the signal's ID if there is one (after a 1-byte length), the start's name and
-/// message if there is one (after lengths of 1 and 4 bytes), the trace_link if there is one, and the encoded message.
+/// message if there is one (after lengths of 1 and 4 bytes), the trace_link if there is one (a long one after a 2-byte length), and the encoded message.
 struct actor_envelope {
   std::string_view actor;
   std::string_view message_name;
@@ -68,8 +68,8 @@ struct actor_request {
                                           std::string_view input);
 /// Returns the body of a command or a pool's call with this trace_link, which may be empty. Any other body stays as it is.
 [[nodiscard]] payload with_trace(const payload& body, std::string_view link);
-/// Whether a body, with its service byte, is a command with a trace_link.
-[[nodiscard]] bool has_trace(std::string_view body);
+/// Returns the trace_link of a command's body, with its service byte, if it has one.
+[[nodiscard]] std::string_view trace_in(std::string_view body);
 /// Returns the feature level below which a command without its service byte counts as malformed.
 [[nodiscard]] std::uint32_t level_of_envelope(std::string_view bytes);
 

@@ -5,6 +5,7 @@
 #include "actors/hash.hpp"
 #include "actors/wording.hpp"
 #include "runtime/framework/replicated/actor_features.hpp"
+#include "runtime/framework/replicated/trace_link.hpp"
 #include "runtime/framework/workflows/run_tasks.hpp"
 
 #include <algorithm>
@@ -36,7 +37,8 @@ bool awaits_retry(const workflow_wire::Run& run, const workflow_wire::Step& step
 }
 
 void run_progress::advance(const std::optional<std::string>& refused) {
-  if (!run_.trace().empty())
+  if (!run_.trace().empty() &&
+      (trace_link::is_sampled(run_.trace()) || !trace_link::is_sampled(effects_.trace())))
     effects_.join_trace(run_.trace());
   else if (!effects_.trace().empty())
     run_.set_trace(effects_.trace());

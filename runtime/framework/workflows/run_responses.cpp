@@ -2,6 +2,7 @@
 #include "runtime/framework/workflows/run_responses.hpp"
 
 #include "actors/hash.hpp"
+#include "actors/idempotency_key.hpp"
 
 namespace quorate {
 
@@ -10,6 +11,11 @@ namespace {
 constexpr std::string_view open_signals_map = "open signals";
 constexpr std::string_view known_signals_map = "signal IDs";
 constexpr std::string_view responded_signals_map = "responded";
+constexpr std::string_view expiring_signals_map = "expiring signal IDs";
+
+std::optional<std::uint64_t> time_of_automatic_id(std::string_view id) {
+  return idempotency_key::time_of_automatic(id.substr(id.find('\0') + 1));
+}
 
 }  // namespace
 
@@ -17,7 +23,7 @@ std::string run_responses::own_id() {
   const auto* envelope = effects_.envelope();
   if (envelope == nullptr || envelope->signal_id.value_or("").empty())
     return {};
-  return (effects_.caller().name + '\0').append(envelope->signal_id.value_or(""));
+  return (effects_.caller().name + effects_.incarnation() + '\0').append(envelope->signal_id.value_or(""));
 }
 
 std::uint64_t run_responses::own_digest(const std::string& type) const {
@@ -27,12 +33,20 @@ std::uint64_t run_responses::own_digest(const std::string& type) const {
 bool run_responses::is_retry(const std::string& type) {
   const auto id = own_id();
   const auto row = id.empty() ? std::nullopt : store_.map_named(known_signals_map).get(id);
+  if (const auto made_ms = time_of_automatic_id(id).value_or(0);
+      !row && made_ms != 0 && made_ms <= store_.run().forgotten_key_ms())
+    throw effect_refused{
+        errc::idempotency_expired,
+        "This automatic idempotency key is older than the keys that the run remembers, so this "
+        "copy of the signal was not delivered."};
   if (!row)
     return false;
   const auto known = effect_rows::parse<workflow_wire::KnownSignal>(*row);
   if (known.digest() != own_digest(type))
     throw effect_refused{errc::idempotency_mismatch,
                          "The run has got another signal with this idempotency key."};
+  if (known.lost_response())
+    throw effect_refused{errc::compacted, "The run has had this signal, but no longer keeps its response."};
   own_.emplace().set_signal(known.arrival());
   if (known.has_response())
     *own_->mutable_outcome() = known.response();
@@ -99,10 +113,33 @@ void run_responses::keep(const std::string& id, const effect_wire::Outcome& outc
     const auto oldest = order.get(ordered_key(run.responses_first()));
     ENSURE(oldest, "a run miscounts its kept responses");
     run.set_response_bytes(run.response_bytes() - read(*oldest).response().body().size());
-    known_rows.erase(*oldest);
+    if (level_of(store_.call()) >= lasting_signal_keys_level)
+      keep_only_key(*oldest, read(*oldest));
+    else
+      known_rows.erase(*oldest);
     order.erase(ordered_key(run.responses_first()));
     run.set_responses_first(run.responses_first() + 1);
   }
+}
+
+void run_responses::keep_only_key(const std::string& id, workflow_wire::KnownSignal known) {
+  const auto known_rows = store_.map_named(known_signals_map);
+  const auto expiring = store_.map_named(expiring_signals_map);
+  const auto now_ms = static_cast<std::uint64_t>(effects_.now_ms());
+  // More than are added, so that the map shrinks after a burst.
+  for (const auto& [key, expired] : expiring.scan({}, {}, ordered_key(now_ms), 2, false)) {
+    const auto made_ms = std::min(time_of_automatic_id(expired).value_or(0),
+                                  now_ms - std::min(now_ms, idempotency_key::automatic_kept_ms / 2));
+    store_.run().set_forgotten_key_ms(std::max(store_.run().forgotten_key_ms(), made_ms));
+    known_rows.erase(expired);
+    expiring.erase(key);
+  }
+  const auto kept_ms =
+      time_of_automatic_id(id) ? idempotency_key::automatic_kept_ms : idempotency_key::kept_ms;
+  expiring.put(ordered_key(now_ms + kept_ms) + ordered_key(known.arrival()), id);
+  known.clear_response();
+  known.set_lost_response(true);
+  known_rows.put(id, known.SerializeAsString());
 }
 
 void run_responses::reject_open(const std::string& reason, bool spares_waiting) {

@@ -9,7 +9,7 @@ namespace quorate {
 
 /// Lives for one turn. A response in the signal's own turn is the command's result, and a later one an event or a letter.
 /// Invariants: each awaited signal gets exactly one response, at the run's end at the latest. A signal with an ID is known
-/// while it is open, and while its response is among the last `limits::kept_responses_max`.
+/// while it is open, while its response is among the last `limits::kept_responses_max`, and then for the lifetime of an idempotency key.
 class run_responses {
 public:
   run_responses(command_effects& effects, run_store& store) : effects_(effects), store_(store) {}
@@ -33,6 +33,7 @@ private:
   [[nodiscard]] std::uint64_t own_digest(const std::string& type) const;
   void reject_open(const std::string& reason, bool spares_waiting);
   void keep(const std::string& id, const effect_wire::Outcome& outcome);
+  void keep_only_key(const std::string& id, workflow_wire::KnownSignal known);
 
   command_effects& effects_;
   run_store& store_;

@@ -186,11 +186,13 @@ batch::refusal batch::check(const msg::Put& put) const {
     return refusal_for(refusal_reason::key_not_found);
   if (put.lease() != 0 && !find_lease(static_cast<std::uint64_t>(put.lease()), put.key()))
     return failure{errc::no_such_lease, "There is no lease " + std::to_string(put.lease()) + "."};
-  return std::nullopt;
+  return put.lease() != 0 ? check_contenders(put) : std::nullopt;
 }
 
 void batch::put(const msg::Put& put, msg::PutAnswer& out) {
   const auto before = find(put.key());
+  if (put.lease() != 0 && !before.live)
+    show_holder_to_contender(put);
   entry next;
   next.create = before.live ? before.live->create : next_revision();
   next.version = before.live ? before.live->version + 1 : 1;
@@ -382,7 +384,7 @@ batch::refusal batch::check_path(const msg::Txn& txn, extent& all) const {
       else if (op.has_range())
         wrong = check(op.range(), all);
       else if (op.has_delete_range())
-        wrong = count(key_range::of(op.delete_range().key(), op.delete_range().range_end()), all);
+        wrong = count_delete(op.delete_range(), all);
       else if (op.has_txn())
         wrong = look(op.txn());
       if (wrong)

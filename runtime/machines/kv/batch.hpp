@@ -39,6 +39,8 @@ public:
   /// Does what `execute` does for a put with only a key and a value, without Protobuf objects.
   /// \pre the key and the value are within their limits
   [[nodiscard]] machine_answer put_plain(std::string_view key, std::string_view value);
+  /// For a revocation in a keyspace: false if the user can see the lease, and `command.writable` lacks one of its keys.
+  [[nodiscard]] bool may_delete_keys_of(const msg::Command& command, const principal_view& who);
   /// Reserves memory for the history of these commands.
   void expect(std::span<const command_view> commands);
   /// Writes what the batch has in common, and erases some of what is forgotten.
@@ -103,17 +105,23 @@ private:
   // --- commands ---
   [[nodiscard]] refusal check(const msg::Put& put) const;
   [[nodiscard]] refusal check_quota() const;
+  /// These two are for a put with a lease; see lock_keys.hpp.
+  [[nodiscard]] refusal check_contenders(const msg::Put& put) const;
+  void show_holder_to_contender(const msg::Put& put);
   /// What a command reads and deletes.
   struct extent {
     std::size_t keys = 0;
     std::size_t bytes = 0;
     row_budget rows = {};
+    std::size_t deleted_keys = 0;  ///< see `large_deletes_level`
   };
   [[nodiscard]] refusal check(const msg::Range& range, extent& all) const;
   using found_rows = std::vector<std::pair<std::string, std::string>>;
   /// `found`, if set, gets the keys and their rows, which saves a delete its second scan.
   [[nodiscard]] refusal count(const key_range& range, extent& all, place before = now,
                               found_rows* found = nullptr) const;
+  [[nodiscard]] refusal count_delete(const msg::DeleteRange& range, extent& all,
+                                     found_rows* found = nullptr) const;
   [[nodiscard]] refusal count_read(const msg::Range& range, extent& all) const;
   /// Refuses a command that has passed too much.
   [[nodiscard]] refusal check(const extent& all) const;

@@ -6,6 +6,7 @@
 #include "actors/message.hpp"  // its head_of must be declared before the using directive below
 #include "actors/probe_view.hpp"
 #include "actors/protobuf_versions.hpp"
+#include "runtime/encoding/protobuf_wire.hpp"
 #include "runtime/machines/kv/arrival.hpp"
 #include "runtime/machines/kv/batch.hpp"
 #include "runtime/machines/kv/foreign_keys.hpp"
@@ -382,7 +383,7 @@ std::optional<std::vector<access_need>> key_value::revised_needs_in_state(const 
                                                                           const store_view& state,
                                                                           std::uint32_t level) const {
   if (level >= lease_access_level)
-    return revised_lease_needs_of(command, state);
+    return revised_lease_needs_of(command, state, level);
   // Only the group outside keyspaces asks this, where `lease_key` must not replace the permissions for a lease's keys.
   return tagged_lease_needs_of(command) ? std::optional{lease_needs_of(command, state)} : std::nullopt;
 }
@@ -403,8 +404,17 @@ machine_answer key_value::query(std::string_view request, const store_view& view
     return refusal_answer(*wrong);
   if (const auto wrong = asked.has_lease() ? check_lease_query(asked.lease(), in_shard_) : status{})
     return refusal_answer(*wrong);
+  // After a split, a shard continues the revisions of its parent.
+  if (const auto& revisions = asked.range().shard_revisions(); in_shard_ && !revisions.empty())
+    asked.mutable_range()->set_revision(
+        revisions[static_cast<int>(std::int64_t{shard_} * revisions.size() / shards_)]);
   try {
-    return answer_query(asked, view, list_bytes_max_);
+    auto answer = answer_query(asked, view, list_bytes_max_);
+    if (asked.has_merge() && answer.code == errc::ok) {
+      encoding::append_number(answer.body, msg::RangeAnswer::kShardFieldNumber, shard_);
+      encoding::append_number(answer.body, msg::RangeAnswer::kShardsFieldNumber, shards_);
+    }
+    return answer;
   } catch (const damaged& d) {
     return {errc::corrupt, d.what()};
   }

@@ -5,6 +5,7 @@
 #include "runtime/machines/kv/any_key.hpp"
 #include "runtime/machines/kv/arrival.hpp"
 #include "runtime/machines/kv/batch.hpp"
+#include "runtime/machines/kv/lock_keys.hpp"
 #include "runtime/machines/kv/needs.hpp"
 #include "runtime/machines/kv/plain_put.hpp"
 #include "runtime/machines/kv/tagged_leases.hpp"
@@ -50,6 +51,16 @@ void add_attached_keys(list& out, std::uint64_t id, std::size_t keys_max, const 
   if (count == keys_max)
     if (const auto last = rows.last(prefix, prefix + std::string(key_bytes_max, '\xff')))
       add_key(last->first);
+}
+
+/// The store itself has attached those, so their holder may lack the permission. Looks at the needs from `first` on.
+void drop_contenders_of_own_locks(list& needs, std::size_t first, std::uint64_t id, const store_view& rows) {
+  const auto is_contender = [&](const access_need& need) {
+    const auto name = lock_keys::name_in(need.from, id);
+    return name && rows.get(attached_key(id, *name));
+  };
+  needs.erase(std::remove_if(needs.begin() + static_cast<std::ptrdiff_t>(first), needs.end(), is_contender),
+              needs.end());
 }
 
 void add_attached_leases(std::set<std::int64_t>& ids, const msg::Txn& txn) {
@@ -104,7 +115,8 @@ list lease_needs_of(const command_view& command, const store_view& rows) {
   for (const auto number : ids) {
     const auto id = static_cast<std::uint64_t>(number);
     // For another user's lease, the command itself answers that there is none.
-    if (const auto owner = owner_of_lease(id, rows); owner && (owner->empty() || *owner == command.who.name))
+    if (const auto owner = owner_of_lease(id, rows);
+        owner && (owner->empty() || *owner == owner_name(command.who)))
       add_attached_keys(out, id, out.size() < command_keys_max ? lease_keys_max : 1, rows);
   }
   return out;
@@ -115,7 +127,9 @@ std::optional<list> tagged_lease_needs_of(const command_view& command) {
   if (!may_have_field(command.body, msg::Command::kLeaseKeyFieldNumber) || !parse_command(command, parsed) ||
       parsed.lease_key().empty() || !is_lease_command(parsed))
     return std::nullopt;
-  return list{access_need::key(access_verb::write, parsed.lease_key())};
+  list needs{access_need::key(access_verb::write, parsed.lease_key())};
+  needs.front().wants_writable_ranges = parsed.has_revoke();
+  return needs;
 }
 
 std::optional<list> revised_needs_of(const command_view& command) {
@@ -127,7 +141,7 @@ std::optional<list> revised_needs_of(const command_view& command) {
   return command.who.name.starts_with(node_prefix) ? list{any_key(access_verb::write)} : list{};
 }
 
-list revised_lease_needs_of(const command_view& command, const store_view& rows) {
+list revised_lease_needs_of(const command_view& command, const store_view& rows, std::uint32_t level) {
   msg::Command parsed;
   if (parse_plain_put(command.body) || !parse_command(command, parsed))
     return {};
@@ -141,11 +155,17 @@ list revised_lease_needs_of(const command_view& command, const store_view& rows)
     const auto id = static_cast<std::uint64_t>(number);
     const auto owner = owner_of_lease(id, rows);
     // For another user's lease, the command itself answers that there is none.
-    if (!owner || (!owner->empty() && (attaches || *owner != command.who.name)))
+    if (!owner || (!owner->empty() && (attaches || *owner != owner_name(command.who))))
       continue;
     if (owner->empty())
       out.push_back(any_key(access_verb::write));
+    const auto count = out.size();
     add_attached_keys(out, id, out.size() < command_keys_max ? keys_max : 1, rows);
+    if (level >= lock_keys::level)
+      drop_contenders_of_own_locks(out, count, id, rows);
+    // Nothing says whose it is.
+    if (owner->empty() && out.size() == count && level >= guarded_leases_level)
+      out.push_back({access_verb::write});
   }
   return out;
 }
@@ -159,7 +179,7 @@ std::optional<list> alternative_needs_of(std::string_view request, const princip
     return list{{access_verb::observe}};
   const auto& asked = query.lease();
   if (asked.has_lease_key()) {
-    if (asked.owner().empty() || asked.owner() != who.name)
+    if (asked.owner().empty() || asked.owner() != owner_name(who))
       return list{{access_verb::read}};
     return list{asked.lease_key().empty() ? any_key(access_verb::write)
                                           : access_need::key(access_verb::write, asked.lease_key())};
@@ -168,7 +188,7 @@ std::optional<list> alternative_needs_of(std::string_view request, const princip
     return std::nullopt;
   const auto id = static_cast<std::uint64_t>(asked.id());
   const auto owner = owner_of_lease(id, rows);
-  if (!owner || (!owner->empty() && *owner != who.name))
+  if (!owner || (!owner->empty() && *owner != owner_name(who)))
     return std::nullopt;
   list out;
   if (owner->empty())
@@ -185,7 +205,7 @@ lease_sight sight_of(const msg::LeaseQuery& asked, const principal_view& who,
   const auto id = static_cast<std::uint64_t>(asked.id());
   const auto owner = owner_of_lease(id, rows);
   if (!owner || !owner->empty())
-    return owner == who.name ? lease_sight::denied : lease_sight::missing;
+    return owner == owner_name(who) ? lease_sight::denied : lease_sight::missing;
   list keys{any_key(access_verb::write)};
   add_attached_keys(keys, id, asked.keys() ? SIZE_MAX : renewal_keys_checked_max, rows);
   if (may(for_reading(keys)))
@@ -209,7 +229,7 @@ std::optional<machine_answer> list_visible_leases(const principal_view& who,
     list keys;
     if (lease.owner.empty())
       add_attached_keys(keys, id, 1, rows);
-    if (lease.expires_at != 0 && (keys.empty() ? lease.owner == who.name : may(for_reading(keys))))
+    if (lease.expires_at != 0 && (keys.empty() ? lease.owner == owner_name(who) : may(for_reading(keys))))
       out.add_list()->set_id(static_cast<std::int64_t>(id));
     return true;
   });

@@ -6,6 +6,7 @@
 #include "actors/ensure.hpp"
 #include "runtime/machines/kv/foreign_keys.hpp"
 #include "runtime/machines/kv/refusals.hpp"
+#include "runtime/shards/writable_ranges.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -41,12 +42,12 @@ std::optional<lease_row> batch::find_accessible_row(std::uint64_t id, std::strin
   auto lease = find_row(id);
   if (lease && !lease->routing_key.empty()) {
     // A shard has no access rules to check the keys of a lease without an owner, so only administrators may use it.
-    const auto is_allowed = !is_limited(who_, true) || lease->owner == who_.name;
+    const auto is_allowed = !is_limited(who_, true) || lease->owner == owner_name(who_);
     return is_allowed && lease->routing_key == routing_key(key) ? lease : std::nullopt;
   }
   // One from before anybody was judged belongs to whoever knows it, and all of them to administrators.
-  const auto others =
-      lease && !who_.name.empty() && !who_.is_admin && !lease->owner.empty() && lease->owner != who_.name;
+  const auto others = lease && !who_.name.empty() && !who_.is_admin && !lease->owner.empty() &&
+                      lease->owner != owner_name(who_);
   return others ? std::nullopt : lease;
 }
 
@@ -97,7 +98,8 @@ batch::refusal batch::execute(const msg::LeaseGrant& command, msg::Answer& out) 
   if (head_.leases >= leases_max)
     return failure{errc::too_large,
                    "There are as many leases as there may be (" + std::to_string(leases_max) + ")."};
-  const auto held = who_.name.empty() ? 0 : leases_of(who_.name);
+  const auto owner = owner_name(who_);
+  const auto held = owner.empty() ? 0 : leases_of(owner);
   const auto has_limits = is_limited(who_, !named_key_.empty());
   if (held >= leases_of_user_max && has_limits)
     return failure{errc::too_large, std::string{who_.name} + " has as many leases as one user may have (" +
@@ -112,10 +114,10 @@ batch::refusal batch::execute(const msg::LeaseGrant& command, msg::Answer& out) 
       lease_ms_min,
       static_cast<std::uint64_t>(command.ttl_ms() > 0 ? command.ttl_ms() : 1'000 * command.ttl()));
   lease.expires_at = lease.due_at = horizon_of(head_) + lease.ttl_ms;
-  lease.owner = who_.name;
+  lease.owner = owner;
   lease.routing_key = routing_key(named_key_);
   if (!who_.name.empty())
-    set_leases_of(who_.name, held + 1);
+    set_leases_of(owner, held + 1);
   rows_.put(lease_key(id), encode(lease));
   set_due(lease.due_at, due_kind::lease, id_name(id));
   ++head_.leases;
@@ -199,6 +201,19 @@ bool batch::prune_leases() {
   if (!next.empty())
     rows_.put(std::string{pruning_key}, next);
   return next.empty();
+}
+
+bool batch::may_delete_keys_of(const msg::Command& command, const principal_view& who) {
+  static_assert(msg::Command::kWritableFieldNumber == writable_ranges::field);
+  who_ = who;
+  const auto id = static_cast<std::uint64_t>(command.revoke().id());
+  const auto prefix = attached_key(id, {});
+  auto may = true;
+  if (find_accessible_row(id, command.lease_key()))
+    rows_.scan(prefix, behind(prefix), [&](std::string_view row_key, std::string_view) {
+      return may = writable_ranges::contain(command.writable(), row_key.substr(prefix.size()));
+    });
+  return may;
 }
 
 batch::refusal batch::execute(const msg::LeaseRevoke& command, msg::Answer& out) {

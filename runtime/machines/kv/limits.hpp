@@ -18,6 +18,9 @@ inline constexpr int txn_parts_max = 1'024;  ///< comparisons and operations, wi
 inline constexpr std::size_t command_keys_max = 100'000;    ///< that one command deletes, compares or reads
 inline constexpr std::size_t command_rows_max = 32u << 20;  ///< bytes of them
 inline constexpr std::size_t command_rows_max_at_level_5 = 128u << 20;
+/// From this feature level on, deleted keys that a command does not return count apart from its other keys, and without their long values.
+inline constexpr std::uint32_t large_deletes_level = 10;
+inline constexpr std::size_t deleted_keys_max = 1'000'000;
 /// That one command passes, or a query of several parts: deleted keys have rows for as long as their history is kept. Twice what it
 /// keeps by itself.
 inline constexpr std::size_t looked_rows_max = 2'000'000;

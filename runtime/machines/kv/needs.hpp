@@ -32,7 +32,7 @@ inline constexpr std::uint32_t lease_access_level = 6;
 /// Renewing or revoking one's own lease needs write permission for its keys only. Attaching a key to a lease without an
 /// owner needs what renewing it needs, because its holder must be able to write all its keys.
 [[nodiscard]] std::vector<access_need> revised_lease_needs_of(const command_view& command,
-                                                              const store_view& rows);
+                                                              const store_view& rows, std::uint32_t level);
 
 /// A lease's owner may read it with the permissions that revoke it, and observers may read the store's
 /// status. See partial_access::alternative_needs_to_ask.

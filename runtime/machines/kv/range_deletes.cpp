@@ -22,10 +22,29 @@ void batch::delete_range(const msg::DeleteRange& range, msg::DeleteAnswer& out) 
   delete_found(range, std::move(keys), out);
 }
 
+batch::refusal batch::count_delete(const msg::DeleteRange& range, extent& all, found_rows* found) const {
+  const auto keys = key_range::of(range.key(), range.range_end());
+  if (rows_.level() < large_deletes_level || range.prev_kv())
+    return count(keys, all, now, found);
+  const auto fits = [&] { return all.deleted_keys <= deleted_keys_max && all.bytes <= command_bytes_max(); };
+  moment_at(now, &all.rows).scan_stored(keys, [&](std::string_view key, std::string_view row) {
+    if (found != nullptr)
+      found->emplace_back(key, row);
+    ++all.deleted_keys;
+    all.bytes += key.size() + row.size();
+    return fits();
+  });
+  if (fits())
+    return check(all);
+  return failure{errc::too_large, "One command deletes at most " + std::to_string(deleted_keys_max) +
+                                      " keys, which have " + std::to_string(command_bytes_max()) +
+                                      " bytes without their long values: delete smaller ranges."};
+}
+
 batch::refusal batch::delete_whole(const msg::DeleteRange& range, msg::DeleteAnswer& out) {
   extent all;
   found_rows keys;
-  auto wrong = count(key_range::of(range.key(), range.range_end()), all, now, &keys);
+  auto wrong = count_delete(range, all, &keys);
   if (!wrong)
     delete_found(range, std::move(keys), out);
   return wrong;

@@ -26,6 +26,19 @@ std::uint64_t merged_size(const msg::KeyValue& entry) {
          merge_entry_overhead;
 }
 
+/// While a keyspace is being split, a parent responds for its children.
+void add_shard_revisions(const std::vector<msg::RangeAnswer>& parts, msg::RangeAnswer& out) {
+  std::uint32_t shards = 0;
+  for (const auto& part : parts)
+    shards = std::max(shards, part.shards());
+  auto& revisions = *out.mutable_shard_revisions();
+  revisions.Resize(static_cast<int>(shards), 0);
+  for (const auto& part : parts)
+    if (part.shard() < part.shards())
+      std::fill_n(revisions.begin() + part.shard() * (shards / part.shards()), shards / part.shards(),
+                  part.moment());
+}
+
 }  // namespace
 
 status check_mergeable(const msg::Range& whole) {
@@ -69,6 +82,7 @@ std::optional<msg::RangeAnswer> merge_ranges(const msg::Range& whole,
     for (auto& entry : *part.mutable_entries())
       entries.push_back(&entry);
   }
+  add_shard_revisions(parts, out);
   std::ranges::sort(entries, [](const auto* a, const auto* b) { return a->key() < b->key(); });
   out.set_more(complete_to.has_value());
   std::uint64_t bytes = 0;
@@ -136,6 +150,9 @@ merged_scan::step merged_scan::take(std::span<const std::string_view> responses)
   if (!merged)
     return step::unreadable;
   count_ = count_.value_or(merged->count());
+  if (whole_.shard_revisions().empty())
+    *query_.mutable_range()->mutable_shard_revisions() = *whole_.mutable_shard_revisions() =
+        merged->shard_revisions();
   const auto& entries = merged->entries();
   if (std::ranges::any_of(entries, [](const msg::KeyValue& entry) { return entry.withheld_bytes() > 0; })) {
     more_after_page_ = more_after_page_ || merged->more();
@@ -150,6 +167,7 @@ merged_scan::step merged_scan::take(std::span<const std::string_view> responses)
   }
   page_ = std::move(*merged);
   page_.set_more(page_.more() || more_after_page_);
+  *page_.mutable_shard_revisions() = whole_.shard_revisions();
   page_.set_count(count_.value_or(0));
   return step::done;
 }

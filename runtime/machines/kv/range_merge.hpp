@@ -20,7 +20,7 @@ namespace quorate::kvs {
 [[nodiscard]] msg::Range range_for_each_shard(const msg::Range& whole, std::uint32_t shards);
 
 /// Merges the shards' serialized RangeAnswers into the first entries of `whole`, in key order. Returns nothing if one cannot
-/// be parsed. `count` is their sum. `revision` and `moment` are 0, because each shard was read at its own revision.
+/// be parsed. `count` is their sum. `revision` and `moment` are 0, because each shard was read at its own revision, which `shard_revisions` has.
 /// Invariant: no key of the range up to the last entry is missing, so the next page begins right after that entry.
 [[nodiscard]] std::optional<msg::RangeAnswer> merge_ranges(const msg::Range& whole,
                                                            std::span<const std::string_view> responses);
@@ -33,7 +33,7 @@ namespace quorate::kvs {
 /// until that no longer returns `again`.
 ///
 /// Each shard returns its first entries, but withholds the values that exceed its share. If the page needs
-/// one of those, a second round reads only the page's keys.
+/// one of those, a second round reads only the page's keys, at the revisions of the first.
 /// Invariant: the responses of the first round total at most 57 MiB for 1,024 shards. Those of the second
 /// hold the page and what was written into its range since the first.
 class merged_scan {

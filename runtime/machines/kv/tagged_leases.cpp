@@ -37,6 +37,9 @@ machine_answer execute_lease_use(batch& store, msg::Command& command, const prin
   }
   if (auto wrong = is_lease_command(command) ? check_lease_key(command.lease_key(), shard, shards) : status{})
     return {wrong->code, std::move(wrong->message)};
+  if (command.has_revoke() && !command.writable().empty() && store.rows().level() >= guarded_leases_level &&
+      !store.may_delete_keys_of(command, who))
+    return {errc::forbidden, "The lease has a key that this user may not write."};
   auto answer = store.execute(command, false, who);
   if (shards != 0 && answer.code == errc::no_such_lease)
     answer.body += " In a keyspace, a lease exists only for the tag or key that it was granted for.";

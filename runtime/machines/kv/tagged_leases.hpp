@@ -13,6 +13,9 @@ class batch;
 /// From this feature level on, keyspaces have leases.
 inline constexpr std::uint32_t tagged_leases_level = 8;
 
+/// From this one on, a revocation there checks the lease's keys, and elsewhere an empty lease without an owner needs all keys.
+inline constexpr std::uint32_t guarded_leases_level = 10;
+
 /// Shards store this text with a command's result, so changing it needs a new feature level.
 inline constexpr std::string_view lease_needs_key = "A lease in a keyspace belongs to one tag or key, which "
                                                     "each request for it must name, as in key={alice}/.";
@@ -33,7 +36,8 @@ inline constexpr std::string_view lease_needs_key = "A lease in a keyspace belon
 [[nodiscard]] bool selects_lease(const msg::LeaseQuery& asked, const lease_row& lease, const head& h);
 
 /// Write permission for `lease_key`, if this is a lease command that has one. The node that authorizes a keyspace's requests
-/// lacks the shard's state, so this replaces the permissions for the attached keys. The shard checks the owner.
+/// lacks the shard's state, so this replaces the permissions for the attached keys. The shard checks the owner, and for a revocation
+/// the keys.
 [[nodiscard]] std::optional<std::vector<access_need>> tagged_lease_needs_of(const command_view& command);
 
 }  // namespace quorate::kvs

@@ -33,8 +33,8 @@ struct client_hello {
       {};                         ///< within a node: bytes of long messages that it has not taken yet
   std::string principal = {};     ///< within a node: whom its certificate is for; empty: it has shown none
   std::uint32_t version_max = 0;  ///< the client supports `version` up to this; 0: only `version`
-  bool remote = false;            ///< within a node: the connection does not come from loopback
-  std::string address = {};       ///< within a node: where the connection comes from
+  std::uint64_t certificate_issued_ms = UINT64_MAX;  ///< within a node: see certificate_facts
+  std::string address = {};                          ///< within a node: where the connection comes from
 };
 
 /// client_service -> client.
@@ -44,6 +44,7 @@ struct client_welcome {
   boot_id boot;
   caf::strong_actor_ptr service;                   ///< takes client_commands
   std::uint32_t version = client_versions.oldest;  ///< the negotiated version
+  std::string identity = {};  ///< see cluster_pin; empty from a node without a cluster, or of 0.6.0
 };
 
 /// client_service -> client: why not, in one sentence.
@@ -154,8 +155,8 @@ bool inspect(Inspector& f, client_hello& x) {
 }
 template <class Inspector>
 bool inspect(Inspector& f, client_welcome& x) {
-  return inspect_extended(f, x, std::tuple{f.field("version", x.version)}, f.field("attempt", x.attempt),
-                          f.field("node", x.node), f.field("boot", x.boot),
+  return inspect_extended(f, x, std::tuple{f.field("version", x.version), f.field("identity", x.identity)},
+                          f.field("attempt", x.attempt), f.field("node", x.node), f.field("boot", x.boot),
                           f.field("client_service", x.service));
 }
 template <class Inspector>

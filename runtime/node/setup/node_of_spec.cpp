@@ -44,7 +44,7 @@ shard_settings shards_of_spec(const cluster_spec& spec, const node_spec& self,
   // Its shards would enable the features of group 0's machine, which they lack.
   if (plain(spec.machine) != actor_keyspace_machine && program_features::of(*cluster_machine()) != nullptr)
     settings.machines.erase(std::string{actor_keyspace_machine});
-  settings.zone = self.zone;
+  settings.zone = self.zone.empty() ? self.host : self.zone;
   settings.holds_shards = self.shards.value_or(!self.standby);
   settings.move_bytes = spec.limits.move_bytes;
   settings.removal_delay = spec.observe.shutdown_delay;

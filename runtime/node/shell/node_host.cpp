@@ -160,10 +160,10 @@ node_host::node_host(caf::actor_system& system, node_host_setup setup)
                                },
                                setup.rules,
                                setup.client_commands,
-                               setup.restricted,
                                setup.node.machine,
                                setup.node.make_machine,
                                setup.access};
+  service.identity = setup.identity;
   service.has_pool_roles = pools_ != nullptr;
   service.shards = [board = shard_board_] { return board->view(); };
   const auto clients = spawn_client_service(system, setup.loop, std::move(service));

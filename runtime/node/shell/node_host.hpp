@@ -62,8 +62,8 @@ struct node_host_setup {
   std::function<shared_rules()> rules = {};
   /// Parts of event streams. Called from the gateway's actor. Null: nobody subscribes.
   std::function<void(std::vector<feed_part>)> feeds = {};
-  bool restricted = false;                      ///< see restricted_mode.hpp
   std::shared_ptr<access_control> access = {};  ///< see client_service_setup
+  std::function<std::string()> identity = {};   ///< the same
   /// The stores of this node's shards. Null: the node neither holds shards nor routes to them.
   std::shared_ptr<shard_stores> shards = {};
   std::function<duration(time_point now)> wall_clock = {};  ///< see shell_environment

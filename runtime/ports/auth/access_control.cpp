@@ -44,6 +44,10 @@ std::optional<denial> access_control::check_level(const access::Change& change) 
     return denial{denial_reason::invalid_change, subject + " needs feature level " + std::to_string(wanted) +
                                                      ". Upgrade all nodes, then raise the level."};
   };
+  if (change.replaces() != 0)
+    return require(lasting_revocation_level, "Rotating a token");
+  if (change.set_user().revoke_credentials())
+    return require(lasting_revocation_level, "Revoking all credentials of a user");
   if (has_message_grant(change.set_role().role()))
     return require(message_grants_level, "A grant with messages");
   if (needs_free_names(change))
@@ -57,6 +61,37 @@ std::optional<denial> access_control::check_level(const access::Change& change) 
   return std::nullopt;
 }
 
+std::optional<access_rules::result> access_control::complete(access::Change& change,
+                                                             const principal& by) const {
+  const auto current = rules();
+  // The guard refuses such a change, and the errors here would show which users exist.
+  if (!current || current->refuse_change(by, change.SerializeAsString()))
+    return std::nullopt;
+  if (change.has_judged() && !change.judged() && setup_.requires_users)
+    return {{errc::invalid_command,
+             R"(This node's config file asks for access control. To turn it off, first set )"
+             R"(cluster.access = "open" on all nodes, and restart them.)"}};
+  auto completed = change;
+  // Etcd mode keeps etcd's rules.
+  completed.set_needs_password(!setup_.takes_certificates && !has_etcd_certificates_);
+  if ((change.has_delete_user() && !has_etcd_certificates_) || change.set_user().revoke_credentials())
+    completed.set_made_ms(setup_.clock.now_ms());
+  if (!setup_.level || setup_.level() >= lasting_revocation_level) {
+    change = std::move(completed);
+    return std::nullopt;
+  }
+  store_batch unused;
+  auto trial = access_rules{*current}.change(by, completed.SerializeAsString(), {}, 1, unused,
+                                             lasting_revocation_level);
+  return trial.code == errc::last_admin ? trial : current->expand_partial(change);
+}
+
+bool access_control::has_revoked_origin(const access_rules& rules, std::uint64_t token) const {
+  const auto* found = rules.find_token(token);
+  return found != nullptr && !found->certificate().empty() && setup_.is_revoked &&
+         setup_.is_revoked(found->certificate());
+}
+
 bool access_control::has_expired(const principal& who) const {
   const auto current = who.token == 0 ? nullptr : rules();
   if (!current)
@@ -65,7 +100,7 @@ bool access_control::has_expired(const principal& who) const {
     return true;
   const auto now_ms = setup_.clock.now_ms();
   renewer_.note_use(*current, who.token, now_ms);
-  return current->is_over(who, now_ms);
+  return current->is_over(who, now_ms) || has_revoked_origin(*current, who.token);
 }
 
 void access_control::catch_up_ended(errc result, time_point now) {

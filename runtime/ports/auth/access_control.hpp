@@ -44,6 +44,10 @@ struct access_control_setup {
   bool handshake_needs_certificate =
       false;  ///< in etcd mode, where the HTTP port's TLS enforces that by itself
   token_clock clock = {};
+  /// Whether the revocation list has the certificate with this certificate_facts::id.
+  std::function<bool(std::string_view id)> is_revoked = {};
+  bool takes_certificates = true;  ///< on the ports where administrators work
+  bool requires_users = false;     ///< the node's config file asks for access control
 };
 
 /// The state that a node's client ports share, so that a limit holds across ports. A port passes each request
@@ -85,6 +89,12 @@ public:
                                                  time_point now);
   /// Returns why the cluster's feature level does not allow this change of users yet.
   [[nodiscard]] std::optional<denial> check_level(const access::Change& change) const;
+  /// Adds what only the receiving node knows to a change, or returns why it fails. Below `lasting_revocation_level`, it decides what the
+  /// replicas cannot by this node's rules, and leaves a change that they know.
+  [[nodiscard]] std::optional<access_rules::result> complete(access::Change& change,
+                                                             const principal& by) const;
+  /// Whether a revoked certificate has created the token, or one of its ancestors.
+  [[nodiscard]] bool has_revoked_origin(const access_rules& rules, std::uint64_t token) const;
   /// Whether the token with which a long-lived request was authenticated has expired or is revoked, or has
   /// lost its meaning because only certificates count. Asking counts as a use, which extends a login token.
   [[nodiscard]] bool has_expired(const principal& who) const;

@@ -29,7 +29,7 @@ client_request query_for(access::Query::What what, std::uint64_t from) {
 }
 
 new_token issue_token(access::Token wanted, std::uint64_t seconds, std::uint64_t latest_ms, bool has_deadline,
-                      const token_clock& clock) {
+                      const token_clock& clock, std::uint64_t replaces) {
   const auto now = clock.now_ms();
   const auto expires_ms = std::min(now + seconds * 1'000, latest_ms);
   auto token = make_token();
@@ -40,6 +40,7 @@ new_token issue_token(access::Token wanted, std::uint64_t seconds, std::uint64_t
   wanted.set_expires_ms(expires_ms);
   access::Change change;
   change.set_made_ms(std::min(now, clock.passed_ms()));
+  change.set_replaces(replaces);
   *change.mutable_add_token() = std::move(wanted);
   return {request_for(change), std::move(token), (std::max(expires_ms, now) - now) / 1'000};
 }

@@ -33,9 +33,10 @@ struct new_token {
 };
 
 /// Completes `wanted` with a random secret. It expires after `seconds`, but not after `latest_ms`.
+/// `replaces` is the number of the token that it rotates, or 0.
 /// `has_deadline`: its text ends in a dot and that time, after which no renewal lets it begin a request. The hash covers both.
 [[nodiscard]] new_token issue_token(access::Token wanted, std::uint64_t seconds,
                                     std::uint64_t latest_ms = UINT64_MAX, bool has_deadline = false,
-                                    const token_clock& clock = {});
+                                    const token_clock& clock = {}, std::uint64_t replaces = 0);
 
 }  // namespace quorate

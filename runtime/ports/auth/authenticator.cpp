@@ -44,6 +44,12 @@ authentication by_connection(const access_rules& rules, const client_credentials
     return {};
   auto who = rules.recognize(given.certificate, given.connection_token);
   const auto has_token = given.connection_token != 0;
+  if (who && !has_token && !rules.accepts_certificate(given.certificate, given.certificate_issued_ms))
+    return {.via = "certificate",
+            .claimed = std::string{given.certificate},
+            .denied = denial{denial_reason::forbidden,
+                             "This certificate was issued before " + std::string{given.certificate} +
+                                 " was last removed or had its credentials revoked. Issue a new one."}};
   if (who && !(has_token && rules.is_over(*who, clock.now_ms())))
     return {.who = std::move(*who), .via = has_token ? "token" : "certificate"};
   if (!current)

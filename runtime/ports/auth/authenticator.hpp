@@ -29,8 +29,9 @@ struct client_credentials {
   std::optional<std::string_view> token = {};
   std::string user = {};  ///< of `password`
   std::optional<secret_text> password = {};
-  std::string_view malformed = {};  ///< if not empty, why the port could not parse them
-  bool has_certificate = false;     ///< the connection has one, even if a token overrides it
+  std::string_view malformed = {};                   ///< if not empty, why the port could not parse them
+  bool has_certificate = false;                      ///< the connection has one, even if a token overrides it
+  std::uint64_t certificate_issued_ms = UINT64_MAX;  ///< see certificate_facts
 };
 
 /// A password that has to be hashed, which is too slow for an event loop.

@@ -54,6 +54,11 @@ bool request_guard::identify(const client_credentials& given) {
       control_.identities().authenticate(*rules_, given, from_.address, current_, access_control::now());
   if (identity_.needs_current_rules)
     return stop(step::catch_up);
+  if (who().token != 0 && control_.has_revoked_origin(*rules_, who().token))
+    identity_ = {.via = "token",
+                 .claimed = who().name,
+                 .denied = denial{denial_reason::invalid_token,
+                                  "This token was created with a certificate that has been revoked."}};
   if (who().token != 0)
     control_.renewer().note_use(*rules_, who().token, control_.setup().clock.now_ms());
   return !identity_.check || stop(step::verify_password);

@@ -24,6 +24,8 @@ public:
   [[nodiscard]] virtual cluster_status status_of_cluster() const { return {}; }
   /// The same with every change that the node has executed, for which it reads the state.
   [[nodiscard]] virtual cluster_status executed_status() const { return status_of_cluster(); }
+  /// Returns the IDs of the cluster and of its lineage, with a dash between them. Empty while the node has no cluster.
+  [[nodiscard]] virtual std::string cluster_identity() const { return {}; }
   /// Returns the size of the node's state on disk.
   [[nodiscard]] virtual std::uint64_t state_bytes() const { return 0; }
   /// Returns the liveness checks if `alive` is set, and otherwise the readiness checks.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/ports/gateway/request_channel.hpp"
 
+#include "actors/idempotency_key.hpp"
 #include "actors/limits.hpp"
 #include "runtime/messages/error_detail.hpp"
 #include "runtime/messages/pool_messages.hpp"
@@ -33,8 +34,9 @@ bool guard_request(request_guard& guard, const request_origin& origin, const cli
 
 /// Each user has idempotency keys of her own: they begin with her name and a line break.
 void assign_user(client_request& request, const principal& who) {
-  if (const auto mark = request.idempotency.find('\n'); mark != std::string::npos)
-    request.idempotency.replace(0, mark, who.name);
+  const std::size_t begin = request.idempotency.starts_with(idempotency_key::automatic_mark) ? 1 : 0;
+  if (const auto end = request.idempotency.find('\n'); end != std::string::npos)
+    request.idempotency.replace(begin, end - begin, owner_name(who));
   request.who = who;
 }
 

@@ -48,7 +48,7 @@ client_credentials credentials_of(const request_fields& fields, std::string_view
   // A browser adds certificates and cached passwords by itself, so they do not show that the page may use them.
   if (fields.is_from_allowed_origin)
     return {.token = behind("Bearer ", fields.authorization)};
-  client_credentials given{.certificate = certificate};
+  client_credentials given{.certificate = certificate, .certificate_issued_ms = fields.certificate_issued_ms};
   if (fields.authorization.empty())
     return given;
   given.token = behind("Bearer ", fields.authorization);

@@ -137,6 +137,9 @@ std::string_view http_connection::allowed_origin() const {
 request_fields http_connection::current_fields() const {
   auto fields = parser_.fields();
   fields.is_from_allowed_origin = !allowed_origin().empty();
+  const auto& facts = stream_->certificate();
+  fields.certificate_issued_ms = facts.issued_ms;
+  fields.certificate_id = facts.id;
   return fields;
 }
 
@@ -240,7 +243,7 @@ void http_connection::parse(std::string_view& bytes) {
       }
       return;
     case http_parser::progress::complete:
-      take_request(began ? duration{0} : clock::now() - request_began_);
+      take_request(began ? duration{0} : clock::now() - request_began_, !bytes.empty());
       if (held_)
         return;
       parser_.next();
@@ -292,7 +295,7 @@ void http_connection::on_screened(http_answer refusal) {
   refuse(std::move(refusal));
 }
 
-void http_connection::take_request(duration read) {
+void http_connection::take_request(duration read, bool is_followed) {
   if (last_)
     return;
   loop_.count_request();
@@ -306,11 +309,29 @@ void http_connection::take_request(duration read) {
   slots_.back().began = slots_.back().due - loop_.options().answer_timeout;
   slots_.back().read = read;
   slots_.back().allowed_origin = allowed_origin();
-  if (const auto fields = parser_.fields(); !fields.traceparent.empty())
-    slots_.back().trace = read_traceparent(fields.traceparent);
+  const auto fields = parser_.fields();
+  if (!fields.traceparent.empty())
+    slots_.back().trace = read_trace_context(fields.traceparent, fields.tracestate);
+  slots_.back().names_cluster = !fields.cluster.empty();
   last_ = !keep;
   screening_ = screening::not_begun;
   keyspace_lookup_.reset();
+  if (fields.is_unordered)
+    ask(false);
+  else
+    begin_in_turn(is_followed);
+}
+
+void http_connection::begin_in_turn(bool is_followed) {
+  // A write that is not part of a pipeline needs no chain.
+  const auto is_pipelined = is_followed || slots_.size() > 1;
+  const auto kind =
+      pipeline_order::kind_of(parser_.method(), parser_.target(), is_pipelined && loop_.chains_writes());
+  awaits_turn_ = held_ = !order_.may_begin(kind);
+  if (awaits_turn_)
+    return;
+  order_.begin(kind);
+  slots_.back().order = kind;
   ask(false);
 }
 
@@ -340,7 +361,7 @@ void http_connection::ask(bool sure) {
   if (auto* call = std::get_if<http_call>(&parsed)) {
     if (!slots_.back().trace && call->page->kind != page_class::stream)
       slots_.back().trace = loop_.begin_trace();
-    if (const auto& trace = slots_.back().trace; trace && trace->sampled && call->calls_handler)
+    if (const auto& trace = slots_.back().trace; trace && call->calls_handler)
       slots_.back().call_span = loop_.pass_trace_on(*trace, call->request);
     ask_for(std::move(*call));
   } else if (auto* known = std::get_if<http_answer>(&parsed))
@@ -358,7 +379,7 @@ void http_connection::ask_for(http_call call) {
   } else {
     slots_.back().reads = call.page->kind == page_class::read;
     reads_ += slots_.back().reads ? 1 : 0;
-    if (call.ordered)
+    if (slots_.back().order == pipeline_order::kind::chained_write)
       call.request.line = line_ != 0 ? line_ : line_ = loop_.new_line();
     if (call.request.timeout > duration{0})
       slots_.back().due = clock::now() + call.request.timeout;
@@ -428,6 +449,7 @@ void http_connection::answer(std::uint64_t number, http_answer answer, answer_le
   auto& place = slots_[static_cast<std::size_t>(number - first_slot_)];
   ENSURE(!place.ready, "a second answer to one HTTP request");
   place.ready = unless_level_is_outdated(std::move(answer), loop_.backend());
+  order_.end(std::exchange(place.order, pipeline_order::kind::unordered));
   place.lease = std::move(lease);
   place.node = times;
   collect_answers();
@@ -454,6 +476,7 @@ void http_connection::report(slot& s, clock::time_point now) {
     out.trace = s.trace->trace;
     out.parent = s.trace->parent;
     out.call = s.call_span;
+    out.tracestate = s.trace->state;
   }
   loop_.report(s.page, std::move(out), *s.ready);
 }
@@ -495,6 +518,9 @@ void http_connection::collect_answers() {
       report(next, now);
     if (const auto& lineage = loop_.options().lineage; !lineage.empty())
       next.ready->fields.add("X-Quorate-Lineage", lineage);
+    if (const auto identity = next.names_cluster ? loop_.backend().monitor->cluster_identity() : "";
+        !identity.empty())
+      next.ready->fields.add("X-Quorate-Cluster", identity);
     if (!loop_.options().allowed_origins.empty())
       cross_origin::add_fields(next.ready->fields, next.allowed_origin);
     const auto security = security_headers_for(*next.ready);
@@ -505,6 +531,11 @@ void http_connection::collect_answers() {
 }
 
 void http_connection::resume() {
+  if (awaits_turn_ && !closed_) {
+    begin_in_turn(!rest_.empty());
+    if (!held_)
+      parser_.next();
+  }
   send();
   while (!closed_ && !rest_.empty() && may_take_request() && !parser_.in_request()) {
     const auto before = rest_.size();

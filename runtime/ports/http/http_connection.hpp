@@ -11,6 +11,7 @@
 #include "runtime/ports/http/beast.hpp"
 #include "runtime/ports/http/http_output.hpp"
 #include "runtime/ports/http/http_parser.hpp"
+#include "runtime/ports/http/pipeline_order.hpp"
 
 #include <chrono>
 #include <deque>
@@ -62,6 +63,7 @@ public:
   void unpause() { paused_ = false; }
   /// The identity that the connection has proven; empty if there is none.
   [[nodiscard]] std::string_view certificate() const { return stream_->principal(); }
+  [[nodiscard]] std::uint64_t certificate_issued_ms() const { return stream_->certificate().issued_ms; }
   /// It is not for him.
   void refuse_held(http_answer answer);
   /// The other end's address.
@@ -99,7 +101,9 @@ private:
     clock::time_point due;  // afterwards, an answer that the client does not take is nobody's
     std::optional<http_answer> ready;
     answer_lease lease = {};
-    std::string_view allowed_origin = {};  // points into the loop's options
+    std::string_view allowed_origin = {};                          // points into the loop's options
+    pipeline_order::kind order = pipeline_order::kind::unordered;  // while it runs
+    bool names_cluster = false;
   };
 
   [[nodiscard]] std::string_view allowed_origin() const;
@@ -109,7 +113,10 @@ private:
   void take_input();
   void on_input(std::string_view bytes);
   void parse(std::string_view& bytes);
-  void take_request(duration read);
+  /// `is_followed`: more input has come behind the request.
+  void take_request(duration read, bool is_followed);
+  /// Begins the last request if its turn has come, and holds it otherwise.
+  void begin_in_turn(bool is_followed);
   void report(slot& s, clock::time_point now);
   void ask(bool sure);
   void ask_for(http_call call);
@@ -141,7 +148,9 @@ private:
   std::uint64_t first_slot_ = 0;
 
   std::size_t reads_ = 0;   // in slots_
-  std::uint64_t line_ = 0;  ///< of its writes that are ordered; 0: none was yet
+  std::uint64_t line_ = 0;  ///< of its chained writes; 0: none was yet
+  pipeline_order order_;
+  bool awaits_turn_ = false;  // the held request waits for earlier ones
 
   http_output output_;
   std::string address_;

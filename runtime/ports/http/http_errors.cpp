@@ -56,7 +56,10 @@ constexpr std::array rows{
     http_error_row{http_error::unsupported_encoding, 415, "unsupported_encoding"},
     http_error_row{http_error::future_revision, 416, "future_revision"},
     http_error_row{http_error::expectation_failed, 417, "expectation_failed"},
+    http_error_row{http_error::unknown_host, 421, "unknown_host"},
+    http_error_row{http_error::wrong_cluster, 421, "wrong_cluster"},
     http_error_row{http_error::idempotency_mismatch, 422, "idempotency_mismatch"},
+    http_error_row{http_error::idempotency_expired, 422, "idempotency_expired"},
     http_error_row{http_error::overloaded, 429, "overloaded"},
     http_error_row{http_error::too_many_attempts, 429, "too_many_attempts"},
     http_error_row{http_error::rate_limited, 429, "rate_limited"},
@@ -156,6 +159,8 @@ http_error http_error_of(errc code) {
     return http_error::precondition_failed;
   case errc::idempotency_mismatch:
     return http_error::idempotency_mismatch;
+  case errc::idempotency_expired:
+    return http_error::idempotency_expired;
   case errc::no_such_lease:
     return http_error::no_such_lease;
   case errc::lease_exists:
@@ -187,6 +192,7 @@ http_error http_error_of(errc code) {
   case errc::io_failed:
   case errc::corrupt:
   case errc::taken_back:
+  case errc::out_of_order:
   case errc::in_use:
     return http_error::internal;
   }

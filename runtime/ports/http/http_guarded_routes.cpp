@@ -2,8 +2,6 @@
 #include "runtime/ports/http/http_guarded_routes.hpp"
 
 #include "runtime/access/keyspace_needs.hpp"
-#include "runtime/access/restricted_mode.hpp"
-#include "runtime/base/sockets/ip_address.hpp"
 #include "runtime/ports/http/cross_origin.hpp"
 #include "runtime/ports/http/foreign_page.hpp"
 #include "runtime/ports/http/http_access.hpp"
@@ -64,6 +62,11 @@ bool authorize_call(request_guard& guard, http_call& call) {
   return guard.authorize(call.stream->needs);
 }
 
+/// Load balancers call these under any name.
+bool is_probe(const http_page& page) {
+  return page.path == "/livez" || page.path == "/readyz" || page.path == "/healthz";
+}
+
 bool may_act_at_once(const http_page& page) {
   const auto takes_key = std::ranges::count(page.parameters, "key") > 0;
   return page.kind == page_class::at_once || page.right == page_right::backup ||
@@ -81,10 +84,7 @@ guarded_routes::update_keyspaces update_for(look_up_keyspaces lookup, const clie
 guarded_routes::guarded_routes(const http_options& options, const edge_backend& backend)
     : options_(options), backend_(backend), routes_(options.pages), control_(backend.data->access()) {}
 
-bool guarded_routes::admit(request_guard& guard, const http_page& page, const http_request& request,
-                           std::string_view address) const {
-  if (options_.restricted && !is_loopback(address) && !restricted_mode::allows_route(page.path))
-    return guard.forbid(restricted_mode::rejection);
+bool guarded_routes::admit(request_guard& guard, const http_page& page, const http_request& request) const {
   if (is_from_foreign_page(request.fields) && !request.fields.is_from_allowed_origin &&
       request.method != "GET" && request.method != "HEAD")
     return guard.forbid("Cross-site request rejected; not executed. List the page's origin in "
@@ -97,6 +97,25 @@ bool guarded_routes::admit(request_guard& guard, const http_page& page, const ht
     return false;
   // For the other handlers the audit waits until the request is authorized and its keys are known.
   return !may_act_at_once(page) || guard.begin_audit();
+}
+
+std::optional<http_answer> guarded_routes::refuse_misdirected(const http_page& page,
+                                                              const request_fields& fields,
+                                                              bool is_enforced) const {
+  if (!is_enforced && !options_.hosts.allows(fields.host) && !is_probe(page))
+    return error_answer(
+        http_error::unknown_host,
+        "This node has no TLS and no users, so it refuses host names that it does not know; not "
+        "executed. List the name in cluster.allowed-hosts.");
+  if (fields.cluster.empty() || fields.cluster == any_cluster)
+    return std::nullopt;
+  const auto own = backend_.monitor->cluster_identity();
+  if (own.empty() || own == fields.cluster)
+    return std::nullopt;
+  return error_answer(
+      http_error::wrong_cluster,
+      "This node belongs to another cluster than the request names, or to a restored or recovered "
+      "copy of it; not executed. Check the client's endpoints, and restart it.");
 }
 
 guarded_routes::resolution guarded_routes::resolve(http_request& request, std::string_view certificate,
@@ -114,7 +133,9 @@ guarded_routes::resolution guarded_routes::resolve(http_request& request, std::s
     request.who = guard.who();
     const auto check_page = [&](const http_page& found) -> std::optional<http_answer> {
       page = &found;
-      if (!admit(guard, found, request, address))
+      if (auto refusal = refuse_misdirected(found, request.fields, guard.enforced()))
+        return refusal;
+      if (!admit(guard, found, request))
         return http_answer{};  // replaced below
       if (guard.enforced() && guard.who().name.empty() &&
           request.body.size() > options_.anonymous_body_bytes_max)

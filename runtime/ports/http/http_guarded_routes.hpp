@@ -46,8 +46,10 @@ public:
   [[nodiscard]] access_control& control() const { return *control_; }
 
 private:
-  [[nodiscard]] bool admit(request_guard& guard, const http_page& page, const http_request& request,
-                           std::string_view address) const;
+  [[nodiscard]] bool admit(request_guard& guard, const http_page& page, const http_request& request) const;
+  /// Refuses a request that is meant for another host or another cluster.
+  [[nodiscard]] std::optional<http_answer>
+  refuse_misdirected(const http_page& page, const request_fields& fields, bool is_enforced) const;
 
   const http_options& options_;
   const edge_backend& backend_;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <algorithm>
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -25,7 +26,17 @@ struct request_fields {
   std::string_view host = {};
   std::string_view forwarded_host = {};  ///< X-Forwarded-Host
   bool wants_built_in = false;           ///< "X-Quorate-Endpoint: built-in"
+  bool has_user_agent = false;
+  bool is_unordered = false;      ///< "X-Quorate-Pipeline: unordered"
+  std::string_view cluster = {};  ///< X-Quorate-Cluster; see monitor_backend::cluster_identity
+  std::string_view tracestate = {};
+  // Set by the connection:
+  std::uint64_t certificate_issued_ms = UINT64_MAX;  ///< see certificate_facts
+  std::string_view certificate_id = {};
 };
+
+/// The value of X-Quorate-Cluster with which a client asks for the cluster's identity.
+inline constexpr std::string_view any_cluster = "*";
 
 /// Whether a text can stand in a field: visible characters of ASCII, and spaces between them.
 [[nodiscard]] inline bool is_field_value(std::string_view text) {

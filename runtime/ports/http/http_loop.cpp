@@ -255,16 +255,24 @@ void http_loop::take_connection(tcp::socket socket, bool full) {
 }
 
 std::string http_loop::pass_trace_on(const trace_context& trace, client_request& request) {
-  if ((!request.for_pool && request.kind != request_kind::write) ||
-      backend_.data->level() < envelope_options_level ||
-      request.key.size() + request.body.size() + trace_link::bytes > limits::command_bytes_max)
+  if (!request.for_pool && request.kind != request_kind::write)
     return {};
-  auto span = channel_.reporter().draw_span_id();
+  auto own = trace;
+  if (own.sampled)
+    own.parent = channel_.reporter().draw_span_id();
+  const auto level = backend_.data->level();
+  const auto whole = trace_link::of(own);
+  const auto link =
+      level >= trace_link::whole_context_level ? std::string_view{whole} : trace_link::basic_part(whole);
+  if (level < envelope_options_level || link.empty() ||
+      request.key.size() + request.body.size() + sizeof(std::uint16_t) + link.size() >
+          limits::command_bytes_max)
+    return {};
   const auto is_broadcast = request.for_pool && has_verb(request.body, pool_verb::broadcast);
-  const auto traced = with_trace(is_broadcast ? with_verb(request.body, pool_verb::call) : request.body,
-                                 trace_link::of({trace.trace, span, true}));
+  const auto traced =
+      with_trace(is_broadcast ? with_verb(request.body, pool_verb::call) : request.body, link);
   request.body = is_broadcast ? with_verb(traced, pool_verb::broadcast) : traced;
-  return has_trace(traced.view()) ? span : std::string{};
+  return trace_in(traced.view()).empty() ? std::string{} : own.parent;
 }
 
 void http_loop::report(const http_page* page, request_report what, http_answer& answer) {
@@ -309,6 +317,7 @@ void http_loop::tick() {
     date_.refresh();
     const auto now = http_connection::clock::now();
     note_lag(now);
+    chains_writes_ = chains_writes_ || backend_.data->level() >= chained_writes_level;
     // A copy: connections that are closed leave the set.
     for (const auto& connection : std::vector(connections_.begin(), connections_.end()))
       if (!connection->closed())
@@ -359,7 +368,8 @@ void http_loop::dispatch(std::shared_ptr<http_connection> from, std::uint64_t sl
     how.is_metered = call.page->kind == page_class::write && call.request.kind == request_kind::write &&
                      !call.request.for_pool;
     // Trying an ordered write again could let a later one overtake it.
-    how.is_unchecked = call.ignored_authorization && call.page->right == page_right::content && !call.ordered;
+    how.is_unchecked =
+        call.ignored_authorization && call.page->right == page_right::content && call.request.line == 0;
     auto origin = std::make_unique<http_origin>(*this, std::move(from), slot, call);
     channel_.submit(std::move(call.request), std::move(origin), std::move(how));
   }

@@ -118,6 +118,8 @@ public:
   void count_received(std::size_t bytes) { received_bytes_ += bytes; }
   void count_sent(std::size_t bytes) { sent_bytes_ += bytes; }
   /// For the writes of one connection that are to be executed in order: see client_request.
+  /// Whether the cluster had `chained_writes_level` when it was last looked at.
+  [[nodiscard]] bool chains_writes() const { return chains_writes_; }
   [[nodiscard]] std::uint64_t new_line() { return request_token(options_.edge, ++last_line_).value + 1; }
   void count_request() { requests_.fetch_add(1, std::memory_order_relaxed); }
   /// The Date of an answer that is sent now.
@@ -206,6 +208,7 @@ private:
   http_date date_;
   http_connection::clock::time_point next_tick_{};
   http_connection::clock::time_point sampled_{};
+  bool chains_writes_ = false;
 
   // For metrics.
   const http_page* parsed_page_ = nullptr;

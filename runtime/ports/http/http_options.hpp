@@ -3,6 +3,7 @@
 #pragma once
 
 #include "runtime/base/sockets/byte_stream.hpp"
+#include "runtime/base/sockets/host_filter.hpp"
 #include "runtime/messages/answer_budget.hpp"
 #include "runtime/ports/gateway/edge_backend.hpp"
 #include "runtime/ports/http/http_page.hpp"
@@ -50,7 +51,7 @@ struct http_options {
   std::chrono::milliseconds unread_timeout{1'000};
   std::chrono::milliseconds linger_timeout{1'000};  ///< after the last answer, for the client to close
   std::chrono::milliseconds drain_timeout{3'000};   ///< on stop, for requests in flight
-  bool restricted = false;                          ///< see restricted_mode.hpp
+  host_filter hosts = {};                           ///< applies while access control is off
   std::string lineage = {};  ///< sent with every response once the cluster has been restored or recovered
   /// Larger requests and responses are converted on another thread. Lower it only if the pages and the
   /// backend may be used from there.

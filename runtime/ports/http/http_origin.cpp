@@ -40,6 +40,7 @@ request_source http_origin::source() const {
 bool http_origin::authenticate(request_guard& guard) const {
   request_fields fields{.is_from_allowed_origin = is_from_allowed_origin_};
   fields.authorization = authorization_ ? authorization_->reveal() : std::string_view{};
+  fields.certificate_issued_ms = connection_->certificate_issued_ms();
   return guard.authenticate(credentials_of(fields, connection_->certificate()));
 }
 

@@ -62,6 +62,8 @@ std::string_view status_line(unsigned status) {
     return "HTTP/1.1 416 Range Not Satisfiable\r\n";
   case 417:
     return "HTTP/1.1 417 Expectation Failed\r\n";
+  case 421:
+    return "HTTP/1.1 421 Misdirected Request\r\n";
   case 422:
     return "HTTP/1.1 422 Unprocessable Content\r\n";
   case 429:

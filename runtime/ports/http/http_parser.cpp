@@ -93,12 +93,16 @@ struct request_text {
   std::string origin;
   std::string host;
   std::string forwarded_host;
+  std::string cluster;
+  std::string tracestate;
   std::string body;
   http_parser::field_list all_fields;
   bool streamed = false;  ///< the same for all requests
   bool is_http_1_0 = false;
   bool expects_continue = false;
   bool wants_built_in = false;
+  bool has_user_agent = false;
+  bool is_unordered = false;
   bool chunked = false;
   bool encoded = false;     ///< the body's content, in a way that we do not undo
   std::size_t hosts = 0;    ///< Host fields
@@ -122,8 +126,11 @@ struct request_text {
     origin.clear();
     host.clear();
     forwarded_host.clear();
+    cluster.clear();
+    tracestate.clear();
     all_fields.clear();
-    is_http_1_0 = expects_continue = wants_built_in = chunked = encoded = false;
+    is_http_1_0 = expects_continue = wants_built_in = has_user_agent = is_unordered = chunked = encoded =
+        false;
     hosts = lengths = 0;
     fault.reset();
   }
@@ -196,6 +203,9 @@ private:
       if (!is_header_done())
         text_.origin.append(text_.origin.empty() ? "" : " ").append(view_of(value));
       break;
+    case http::field::user_agent:
+      text_.has_user_agent = true;
+      break;
     case http::field::if_match:
       add("If-Match", text_.if_match, value, error);
       break;
@@ -215,6 +225,12 @@ private:
         text_.forwarded_host.append(text_.forwarded_host.empty() ? "" : ",").append(view_of(value));
       else if (equals_ignoring_case(view_of(spelt), "x-quorate-endpoint"))
         text_.wants_built_in = view_of(value) == "built-in";
+      else if (equals_ignoring_case(view_of(spelt), "x-quorate-cluster"))
+        once("X-Quorate-Cluster", text_.cluster, value, error);
+      else if (equals_ignoring_case(view_of(spelt), "x-quorate-pipeline"))
+        text_.is_unordered = view_of(value) == "unordered";
+      else if (equals_ignoring_case(view_of(spelt), "tracestate"))
+        text_.tracestate.append(text_.tracestate.empty() ? "" : ",").append(view_of(value));
       break;
     }
   }
@@ -436,9 +452,24 @@ std::string_view http_parser::body() const {
 }
 request_fields http_parser::fields() const {
   const auto& text = reader_->text();
-  return {text.last_event, text.content_type,  text.if_match,       text.if_none_match, text.idempotency_key,
-          text.range,      text.authorization, text.traceparent,    text.fetch_site,    text.origin,
-          false,           text.host,          text.forwarded_host, text.wants_built_in};
+  return {text.last_event,
+          text.content_type,
+          text.if_match,
+          text.if_none_match,
+          text.idempotency_key,
+          text.range,
+          text.authorization,
+          text.traceparent,
+          text.fetch_site,
+          text.origin,
+          false,
+          text.host,
+          text.forwarded_host,
+          text.wants_built_in,
+          text.has_user_agent,
+          text.is_unordered,
+          text.cluster,
+          text.tracestate};
 }
 bool http_parser::keep_alive() const {
   return reader_->beast().keep_alive();

@@ -2,6 +2,7 @@
 #include "runtime/ports/http/http_routes.hpp"
 
 #include "actors/ensure.hpp"
+#include "actors/idempotency_key.hpp"
 #include "actors/service.hpp"
 #include "runtime/ports/gateway/edge_backend.hpp"
 #include "runtime/ports/http/json_text.hpp"
@@ -83,7 +84,6 @@ std::string listed(std::span<const http_page> pages, bool in_keyspace) {
 struct patience {
   std::chrono::milliseconds timeout;
   bool wait = false;
-  bool ordered = false;  ///< behind the writes before it on its connection
 };
 
 std::variant<patience, http_answer> read_patience(const http_page& page, const http_query& query,
@@ -95,9 +95,31 @@ std::variant<patience, http_answer> read_patience(const http_page& page, const h
   patience out{std::chrono::milliseconds{timeout}};
   if (auto fault = query.read_flag("wait", out.wait))
     return error_answer(http_error::bad_parameter, *fault);
-  if (auto fault = query.read_flag("ordered", out.ordered))
+  // All requests of a connection are ordered, so only a transaction that reads looks at the value.
+  if (auto ordered = false; const auto fault = query.read_flag("ordered", ordered))
     return error_answer(http_error::bad_parameter, *fault);
   return out;
+}
+
+/// The CLI and the Python client of 0.6.0 put a random key on every write. They ask for built-in endpoints, and name no user agent.
+bool is_key_of_own_client(const request_fields& fields) {
+  constexpr std::size_t hex_digits = 32;
+  const auto key = fields.idempotency_key;
+  return fields.wants_built_in && !fields.has_user_agent &&
+         key.find_first_not_of("0123456789abcdef-") == std::string_view::npos &&
+         key.size() - static_cast<std::size_t>(std::ranges::count(key, '-')) == hex_digits;
+}
+
+/// A write must not go ahead as if its condition held.
+std::optional<http_answer> refuse_conditions(const http_page& page, const page_request& asked) {
+  if ((asked.fields.if_match.empty() && asked.fields.if_none_match.empty()) ||
+      asked.method == http_method::get || page.is_custom || page.path.ends_with("/kv/{name}") ||
+      page.path.ends_with("/txn") || page.path.ends_with("/increment") ||
+      (asked.method != http_method::del &&
+       (page.path == "/access/users/{name}" || page.path == "/access/roles/{name}")))
+    return std::nullopt;
+  return error_answer(http_error::bad_parameter,
+                      "This endpoint evaluates neither If-Match nor If-None-Match; not executed.");
 }
 
 std::variant<http_call, http_answer> call(const http_page& page, const page_request& asked,
@@ -111,6 +133,8 @@ std::variant<http_call, http_answer> call(const http_page& page, const page_requ
   auto read = read_patience(page, asked.query, timeout);
   if (auto* fault = std::get_if<http_answer>(&read))
     return std::move(*fault);
+  if (auto refusal = refuse_conditions(page, asked))
+    return std::move(*refusal);
   auto result = page.handle(asked, backend);
   if (auto* answer = std::get_if<http_answer>(&result))
     return std::move(*answer);
@@ -142,11 +166,13 @@ std::variant<http_call, http_answer> call(const http_page& page, const page_requ
   const auto& how = std::get<patience>(read);
   out.request.timeout = how.timeout;
   out.request.wait = how.wait;
-  out.ordered = how.ordered;
   out.request.who = asked.who;
   // What one client calls its command says nothing of another one's.
-  if (!idempotency_key.empty() && out.request.kind == request_kind::write)
-    out.request.idempotency = std::string{asked.who.name}.append("\n").append(idempotency_key);
+  if (idempotency_key.empty() || out.request.kind != request_kind::write)
+    return out;
+  out.request.idempotency = owner_name(asked.who).append("\n").append(idempotency_key);
+  if (is_key_of_own_client(asked.fields) && backend.data->level() >= timed_keys_level)
+    out.request.idempotency.insert(0, 1, quorate::idempotency_key::automatic_mark);
   return out;
 }
 

@@ -24,8 +24,7 @@ struct http_request {
 struct http_call {
   const http_page* page = nullptr;
   client_request request = {};
-  std::optional<stream_wish> stream = {};  ///< then there is no request
-  bool ordered = false;                    ///< it is executed behind the writes before it on its connection
+  std::optional<stream_wish> stream = {};                         ///< then there is no request
   std::function<http_answer(std::string_view body)> answer = {};  ///< instead of the page's, see own_request
   std::shared_ptr<audit_entry> audited = {};                      ///< its end is to be written down, too
   std::optional<slow_page> slow = {};                             ///< comes first, and says what is asked

@@ -2,7 +2,6 @@
 // What the parts of the client service share to respond to clients.
 #pragma once
 
-#include "runtime/access/restricted_mode.hpp"
 #include "runtime/ports/native/client_service.hpp"
 
 namespace quorate::client_responses {
@@ -14,10 +13,6 @@ template <class... Content>
 void enqueue(client_service_actor::pointer self, const caf::strong_actor_ptr& to, Content&&... content) {
   to->enqueue(self->ctrl(), caf::make_message_id(), caf::make_message(std::forward<Content>(content)...),
               self->context());
-}
-
-[[nodiscard]] inline payload restricted_rejection() {
-  return payload{std::string{restricted_mode::rejection}};
 }
 
 /// Clients retry `overloaded` until their deadline, which is how they wait for a rate limit.

@@ -5,7 +5,6 @@
 #include "actors/shell/io_bound.hpp"
 #include "actors/user_name.hpp"
 #include "actors/wording.hpp"
-#include "runtime/access/restricted_mode.hpp"
 #include "runtime/messages/lag_errors.hpp"
 #include "runtime/messages/opening_nonce.hpp"
 #include "runtime/messages/query_notice.hpp"
@@ -107,7 +106,9 @@ request_guard client_service::guard_for(const client& c, std::string_view operat
                                         std::string_view object) const {
   request_guard guard{*setup_.access, {c.address, operation, object}, true};
   // Without a password there is nothing to wait for; `admit` reports a failure.
-  static_cast<void>(guard.authenticate({.certificate = c.principal, .connection_token = c.shown_token}));
+  static_cast<void>(guard.authenticate({.certificate = c.principal,
+                                        .connection_token = c.shown_token,
+                                        .certificate_issued_ms = c.certificate_issued_ms}));
   return guard;
 }
 
@@ -123,6 +124,7 @@ void client_service::on(client_hello& msg) {
     asks.principal.resize(mark);
   }
   asks.address = msg.address;
+  asks.certificate_issued_ms = msg.certificate_issued_ms;
   std::string why;
   auto guard = guard_for(asks, "connect");
   const auto version = client_versions.negotiate(version_range::of(msg));
@@ -139,7 +141,8 @@ void client_service::on(client_hello& msg) {
   else if (!guard.admit(required_right::user))
     why = asks.principal.empty()
               ? "access control is enabled: the client needs a user certificate"
-              : "the identity " + asks.principal + " is unknown to this cluster or disabled";
+              : "the identity " + asks.principal +
+                    " is unknown to this cluster or disabled, or its certificate is revoked";
   else if (known == clients_.end() && !client_shares_.has_room(sharer_of(guard)))
     why = asks.principal + " has reached one user's share of this node's client limit";
   if (!why.empty()) {
@@ -160,13 +163,14 @@ void client_service::on(client_hello& msg) {
     setup_.log(severity::info, "accepted an external client");
   }
   c.unfetched = msg.unfetched;
-  c.restricted = setup_.restricted && msg.remote;
+  c.certificate_issued_ms = asks.certificate_issued_ms;
   c.principal = std::move(asks.principal);
   c.shown_token = asks.shown_token;
   c.address = std::move(asks.address);
   enqueue(self_, msg.answerer,
           client_welcome{msg.attempt, setup_.own.node, setup_.own.boot,
-                         caf::actor_cast<caf::strong_actor_ptr>(self_), *version});
+                         caf::actor_cast<caf::strong_actor_ptr>(self_), *version,
+                         setup_.identity ? setup_.identity() : ""});
   if (!members_.addresses.empty())
     enqueue(self_, msg.answerer, client_members{members_});
   if (is_leaving_)
@@ -194,12 +198,6 @@ void client_service::on(client_commands& msg) {
   auto guard = guard_for(c, "command");
   const auto who = sender_of(guard);
   for (auto& one : msg.list) {
-    if (c.restricted && one.kind == command_kind::machine &&
-        !restricted_mode::allows_command(setup_.machine, one.body.view())) {
-      guard.forbid(restricted_mode::rejection);
-      bad.push_back({one.id, errc::forbidden, restricted_rejection()});
-      continue;
-    }
     if (!admit_command(guard, one)) {
       bad.push_back({one.id, code_of(guard.denied()), payload{guard.denied().message}});
       continue;
@@ -210,7 +208,7 @@ void client_service::on(client_commands& msg) {
     }
     // Everybody has idempotency keys of his own, as over HTTP.
     if (!one.idempotency.empty())
-      one.idempotency.insert(0, who.name + (one.idempotency.starts_with('\n') ? "" : "\n"));
+      one.idempotency.insert(0, owner_name(who) + (one.idempotency.starts_with('\n') ? "" : "\n"));
     auto code = replica ? fault_of(one) : errc::not_founded;
     // A client asks others, and again, until its deadline: nobody has to wait here.
     if (code == errc::ok)
@@ -321,11 +319,6 @@ void client_service::on(client_queries& msg) {
   auto guard = guard_for(known->second, "query");
   const auto who = sender_of(guard);
   for (auto& q : msg.list) {
-    if (known->second.restricted) {
-      guard.forbid(restricted_mode::rejection);
-      refused.list.push_back({q.id, errc::forbidden, restricted_rejection()});
-      continue;
-    }
     if (!guard.admit(required_right::data, audit_class::read) || !guard.charge(q.request.size())) {
       refused.list.push_back({q.id, code_of(guard.denied()), payload{guard.denied().message}});
       continue;

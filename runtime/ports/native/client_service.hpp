@@ -29,13 +29,13 @@ struct client_service_setup {
   std::function<shared_rules()> rules =
       {};  ///< who may do what; may be null, and give null: nobody is judged
   std::shared_ptr<outcome_counts> counts = std::make_shared<outcome_counts>();
-  bool restricted = false;   ///< see restricted_mode.hpp
   std::string machine = {};  ///< the name of the state machine
   machine_factory make_machine = {};
   /// The access control that the node's client ports share. If null, the service builds its own from `rules`.
   std::shared_ptr<access_control> access = {};
   std::function<shared_view()> shards = {};  ///< names keyspaces in the audit log; may be null, and give null
   bool has_pool_roles = false;               ///< once the node has a cluster
+  std::function<std::string()> identity = {};  ///< see client_welcome; may be null
 };
 
 /// Passes commands of clients on to the replica, and outcomes back to the client whose session they belong
@@ -59,7 +59,7 @@ private:
     std::map<token, token> streams = {};  ///< by its own ids
     std::string principal = {};           ///< as byte_stream says it, without the token's number
     std::uint64_t shown_token = 0;        ///< see principal::token
-    bool restricted = false;
+    std::uint64_t certificate_issued_ms = UINT64_MAX;
     std::string address = {};
     std::map<command_id, std::shared_ptr<audit_entry>> audited =
         {};  ///< commands whose outcome is still to be recorded

@@ -38,11 +38,7 @@ void client_service::on(routes_request& msg) {
   const auto router = setup_.links->own().find(lasting_role(role_kind::router));
   auto guard = guard_for(known->second, "routes");
   routes_reply refusal{msg.client, msg.id, errc::not_founded, {}, {msg.keyspace}};
-  if (known->second.restricted) {
-    guard.forbid(restricted_mode::rejection);
-    refusal.code = errc::forbidden;
-    refusal.why = restricted_mode::rejection;
-  } else if (!guard.admit(required_right::user) || !guard.charge(0)) {
+  if (!guard.admit(required_right::user) || !guard.charge(0)) {
     refusal.code = code_of(guard.denied());
     refusal.why = guard.denied().message;
   } else if (router) {
@@ -67,7 +63,7 @@ void client_service::on(shard_calls& msg) {
   shard_replies refused{msg.caller};
   if (!router) {
     refused = external_admission::refuse(msg, errc::moved, {});
-  } else if (c.restricted ? !guard.forbid(restricted_mode::rejection) : !guard.admit(required_right::data)) {
+  } else if (!guard.admit(required_right::data)) {
     refused = external_admission::refuse(msg, code_of(guard.denied()), payload{guard.denied().message});
   } else {
     const auto view = setup_.shards ? setup_.shards() : nullptr;

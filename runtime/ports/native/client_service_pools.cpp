@@ -14,9 +14,7 @@ status client_service::admit(client& c, const pool_request& call, request_guard&
     return {};
   if (unfetched(c) > unfetched_bytes_max)
     return failure{errc::overloaded, "this client has not fetched its earlier responses"};
-  auto is_admitted =
-      c.restricted ? guard.forbid(restricted_mode::rejection)
-                   : guard.admit(required_right::data, audit_class::write) && guard.charge(call.body.size());
+  auto is_admitted = guard.admit(required_right::data, audit_class::write) && guard.charge(call.body.size());
   if (is_admitted && guard.is_audited()) {
     client_request request;
     request.body = call.body;

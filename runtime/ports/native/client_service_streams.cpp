@@ -48,12 +48,6 @@ void client_service::on(client_follow& msg) {
     }
     return;
   }
-  if (c.restricted) {
-    // Clients retry a `forbidden` stream without end, in case this node's access rules are stale.
-    guard_for(c, "watch").forbid(restricted_mode::rejection);
-    enqueue(self_, c.answerer, client_rows{{{msg.id, {}, errc::invalid_command, restricted_rejection()}}});
-    return;
-  }
   const auto edge = setup_.links->own().find(lasting_role(role_kind::edge));
   if (!feed || !edge || open != c.streams.end() || c.streams.size() >= streams_max) {
     const auto code = feed && edge ? errc::overloaded : errc::not_founded;

@@ -32,6 +32,8 @@ keyspaces: []
 # More keys of the config file, below `cluster`, such as { limits: { move-bytes: 128MiB }, balancer: adaptive }.
 config: {}
 extraArgs: []
+# How long after an upgrade the feature level rises, which ends the time for a rollback; or `never`.
+levelDelay: 24h
 
 # These three apply to the nodes, the backup job and the restore job.
 # Entries of a container's `env`, such as [{ name: QUORATE_S3_ADDRESSING, value: path }]. They may use valueFrom.
@@ -56,15 +58,15 @@ jobResources:
   requests: { cpu: 50m, memory: 64Mi }
   limits: { memory: 512Mi }
 
-# `required` never puts two nodes on one machine.
-antiAffinity: preferred
+# `required` never puts two nodes on one machine. A test cluster on one machine needs `preferred`.
+antiAffinity: required
 zones:
   # `required` keeps the zones' numbers of pods within one of each other.
   spread: preferred
   # Requires that of the voters instead, and at least three zones. Volumes stay in their zone, so choose this at installation.
   separateVoters: false
-  # The pod's field that names its failure domain for shard replicas, such as spec.nodeName. Default with `required` or
-  # separateVoters: metadata.labels['topology.kubernetes.io/zone']. Otherwise, or if the field is empty, each pod is its own domain.
+  # The pod's field that names its failure domain for shard replicas. Default: spec.nodeName, or with `required` or
+  # separateVoters metadata.labels['topology.kubernetes.io/zone']. If the field is empty, each pod is its own domain.
   fieldPath: ""
 nodeSelector: {}
 tolerations: []
@@ -94,7 +96,8 @@ tls:
     # An issuer that signs URI names and provides ca.crt, such as { kind: ClusterIssuer, name: internal }. Default: a new CA.
     issuerRef: {}
 
-# More users, each with a certificate in the Secret PREFIX-NAME, such as { shop: [writer] }. Existing users keep their roles.
+# More users, each with a certificate in the Secret PREFIX-NAME, such as { shop: [writer] }. They get exactly these roles, and a user
+# that is removed here is disabled.
 users: {}
 
 monitoring:
@@ -111,7 +114,7 @@ backup:
   timeZone: Etc/UTC
   keep: 7
   deadlineSeconds: 43200
-  # s3://BUCKET/PREFIX. Default: the volume below, which outlives the release.
+  # s3://BUCKET/PREFIX, or /backups for the volume below, which outlives the release but not its namespace. A new installation must name one.
   target: ""
   # It must hold keep + 1 full backups, so the defaults suffice for backups of 2.5Gi.
   volume: { size: 20Gi, className: "", accessMode: ReadWriteOnce, existingClaim: "" }
@@ -130,6 +133,8 @@ backup:
     caSecret: ""
   # A Secret whose entry `key` comes from `quorate backup key`. It turns encryption on.
   keySecret: ""
+  # Allows an s3:// target without keySecret.
+  unencrypted: false
 
 restore:
   # s3://BUCKET/PREFIX, or /backups for the backup volume. Used by an installation whose nodes are all empty.
@@ -138,6 +143,8 @@ restore:
   step: all
   # The actors' timers and messages wait for `quorate actor resume`.
   paused: false
+  # This installation succeeds the one that wrote the backups, and is no rehearsal. Runs `quorate backup adopt` for backup.target.
+  adopt: false
 
 # NODE:EPOCH makes that node the only member, once, after a majority of the volumes is lost.
 forceNewEpoch: ""

@@ -216,7 +216,7 @@ private:
 
 std::string http_request(std::string_view method, std::string_view target, std::string_view body) {
   std::string out;
-  out.append(method).append(" ").append(target).append(" HTTP/1.1\r\nHost: node\r\nContent-Length: ");
+  out.append(method).append(" ").append(target).append(" HTTP/1.1\r\nHost: localhost\r\nContent-Length: ");
   return out.append(std::to_string(body.size())).append("\r\n\r\n").append(body);
 }
 

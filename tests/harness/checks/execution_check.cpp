@@ -62,7 +62,7 @@ public:
       auto& s = found->second;
       const auto number = c.id.number.value;
       s.used = index;
-      s.low = std::max(s.low, c.done_below);
+      s.low = std::max(s.low, c.done_below & ~chained_bit);
       if (number >= limits_.window)
         s.low = std::max(s.low, number - limits_.window + 1);
       if (number < s.low || !s.executed.insert(number).second)

@@ -101,7 +101,8 @@ public:
     record("needs_time", command);
     return {};
   }
-  [[nodiscard]] std::optional<std::string> without_trace(const command_view& command) const override {
+  [[nodiscard]] std::optional<std::string> without_trace(const command_view& command,
+                                                         std::uint32_t) const override {
     record("without_trace", command);
     return {};
   }
@@ -258,7 +259,7 @@ std::vector<std::string> call_all_hooks(machine_wrapper& machine, std::string_vi
       [&] { return machine.retained_events(1, state); },
       [&] { return machine.runs_actors(); },
       [&] { return machine.needs_time(command); },
-      [&] { return machine.without_trace(command); },
+      [&] { return machine.without_trace(command, 0); },
       [&] { return machine.is_built_in(); },
       [&] { return machine.is_quick(command); },
       [&] { return machine.user_query_type(request); },

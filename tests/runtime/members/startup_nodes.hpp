@@ -32,7 +32,6 @@ public:
 
   void start(host& node) {
     node.count = node.file_count;
-    node.flags.is_unattended = false;
     node.flags.forces_here = node.has_data() && node.flags.force_once == flag_for(node);
     enter(node, cluster_.number_of(node) < node.count ? host::stage::deciding : host::stage::down);
     maybe_load_slowly(node);
@@ -203,7 +202,6 @@ private:
   static void launch(host& node, bool watches) {
     enter(node, host::stage::running);
     node.watches = watches;
-    node.flags.is_unattended = true;
     node.flags.forces_here = false;
     if (node.flags.restore == restore_mode::now)
       node.flags.restore = restore_mode::none;
@@ -273,9 +271,7 @@ private:
     if (node.has_data() && node.key() != via.key()) {
       ++events_["adopted"];
       const auto by_force = node.flags.force_once == target.origin && !node.self().force_is_spent;
-      const auto by_join =
-          !node.flags.join.empty() &&
-          !(node.self().join_is_spent && (target.origin == automatic_restore || node.flags.is_unattended));
+      const auto by_join = !node.flags.join.empty() && !node.self().join_is_spent;
       rules_.require(by_force || by_join, "1: data is given up unasked");
     }
     cluster_.reconfigure(via, node.self().name, &node);

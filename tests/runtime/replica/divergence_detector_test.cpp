@@ -68,7 +68,7 @@ TEST_CASE("divergence detector: a dispute is logged once, after two seconds") {
   f.report_from(2, 11, 20);
   const auto notes_at = [&](time_point now) {
     f.o.set_now(now);
-    f.local.track_dispute(f.local.judge(f.members, f.o).disputed, f.members, f.o);
+    CHECK(f.local.track_dispute(f.local.judge(f.members, f.o).disputed, f.members, f.o) == (now >= 3s));
     return f.o.commit();
   };
   CHECK(notes_at(1s).empty());

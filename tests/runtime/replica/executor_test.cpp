@@ -91,6 +91,21 @@ TEST_CASE("commands run in order, once each, under a session that the log has op
   CHECK(e.run.point().next == log_index{3});
 }
 
+TEST_CASE("a chained command runs only after the one before it, however the log has ordered them") {
+  one e;
+  const auto a = session_in(e.apply({open_command(1)})[0]);
+  const auto chained = [&](std::uint64_t number) { return count_command(a, number, "x", chained_bit); };
+  const auto in_order = e.apply({count_command(a, 0, "x"), chained(1), chained(2)});
+  CHECK(text_of(in_order[2]) == "ok x=3");
+
+  const auto overtaking = e.apply({chained(4), chained(5), chained(3)});
+  CHECK(overtaking[0].code == errc::out_of_order);
+  CHECK(overtaking[1].code == errc::out_of_order);
+  CHECK(text_of(overtaking[2]) == "ok x=4");
+  CHECK(e.apply({chained(4)})[0].code == errc::out_of_order);
+  CHECK(count_of(e.state, "x") == "4");
+}
+
 TEST_CASE("a command that stands twice in one batch runs once, and both get its outcome") {
   one e;
   const auto a = session_in(e.apply({open_command(1)})[0]);
@@ -286,12 +301,12 @@ TEST_CASE("a command that comes again under its idempotency key has its first ou
   CHECK(count_of(d.state, "y") == "none");
 }
 
-TEST_CASE("idempotency keys are forgotten by their number, the oldest first") {
+TEST_CASE("below feature level 10, idempotency keys are forgotten by their number, the oldest first") {
   memory_store state;
-  idempotency_table table{3};
+  idempotency_table table{{.count_below_level_10 = 3}};
   for (int i = 0; i < 5; ++i) {
     store_batch writes;
-    table.add("k" + std::to_string(i), {static_cast<std::uint64_t>(i), {errc::ok, "", false}}, state, writes);
+    table.add("k" + std::to_string(i), {static_cast<std::uint64_t>(i), {errc::ok, "", false}}, timed_keys_level - 1, state, writes);
     REQUIRE(!state.write(writes, log_index{0}));
     table.end_batch();
     if (i == 3)

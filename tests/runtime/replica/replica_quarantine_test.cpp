@@ -183,7 +183,8 @@ TEST_CASE("a restart does not lift the quarantine, whatever the others say then"
   CHECK(d.sent<quarantined>().size() == 1);
 }
 
-TEST_CASE("where no majority agrees nobody can know: that is said once, after a while, and all serve on") {
+TEST_CASE("where no majority agrees nobody can know: that is said once, after a while, and only local reads "
+          "go on") {
   replica_fixture d;
   d.open();
   const auto own = told_by(d);
@@ -196,13 +197,22 @@ TEST_CASE("where no majority agrees nobody can know: that is said once, after a 
   pass(1s);
   CHECK(d.role().notes() == "");
   pass(1500ms);
-  CHECK(d.role().notes() == "the members' states differ at index 1 (this node differs from n2), and no "
-                            "majority agrees: the correct state is unknown, so all members keep serving");
+  CHECK(d.role().notes() ==
+        "the members' states differ at index 1 (this node differs from n2), and no "
+        "majority agrees: the correct state is unknown, so the group serves only local reads");
   pass(10s);
   CHECK(d.role().notes() == "");
   CHECK(d.sent<replica_stats>().at(0).divergences == 1);
   d.on(n1, queries{{local(1)}});
   CHECK(d.sent<read_job>().size() == 1);
+  auto linearizable = local(2);
+  linearizable.linearizable = true;
+  d.on(n1, queries{{linearizable}});
+  CHECK(d.sent<query_results>().at(0).list.at(0).code == errc::state_differs);
+
+  d.on(n3, own);
+  d.on(n1, queries{{linearizable}});
+  CHECK(d.sent<query_results>().empty());
 }
 
 TEST_CASE("under load all members tell of the same indices, however far they are") {

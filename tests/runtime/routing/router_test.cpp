@@ -258,25 +258,6 @@ TEST_CASE("a write of an expired session gets a new ID only if no other copy can
   }
 }
 
-TEST_CASE("the writes of a line leave one after the other, also to different shards") {
-  router_fixture r{setup_at(n4), 12};
-  keyspace_requests line{{request_for(1, "a"), request_for(2, "a"), request_for(3, "{}x")}};
-  for (auto& request : line.list)
-    request.line = 1;
-  line.list[1].timeout = 10ms;
-  r.on(n4, line);
-  r.open();
-  REQUIRE(r.called() == "n1");
-  CHECK(r.last.commands.size() == 1);
-  r.pass(20ms);
-  CHECK(r.answers() == "2 no_quorum");
-  CHECK(r.called() == "");
-  r.complete(n1, r.last_command(), errc::ok, group_id{5});
-  CHECK(r.answers() == "1 ok");
-  REQUIRE(r.called() == "n1");
-  CHECK(r.last.group == g1);
-}
-
 TEST_CASE("a router refuses what exceeds its limits") {
   auto setup = setup_at(n4);
   setup.limits.requests_max = 2;

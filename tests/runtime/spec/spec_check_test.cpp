@@ -31,7 +31,7 @@ const std::string every_key = R"(cluster {
              concurrency = 3, detached = true, user = "alice", drain = 7s, handler-timeout = 8s, lease = 9s,
              idle = 11s, keys-max = 12, cancel-abandoned = true }]
   replace_after = 90s, replace_empty = true, access = "users", insecure = true
-  allowed-origins = ["https://app.example.com"]
+  allowed-origins = ["https://app.example.com"], allowed-hosts = ["db.example.com"]
   timeouts { request = 6s, heartbeat = 50ms, suspect = 2s, rules = 3s, replace-empty = 40s, split-after = 70s,
              split-interval = 80s, handler = 9s }
   program-id = "r1", program-settings = "fee", confirm-results = true
@@ -70,8 +70,8 @@ auto fields_of(const spec_limits& x) {
 }
 
 auto fields_of(const spec_tls& x) {
-  const auto& [a, b, c, d, e, f, g, h] = x;
-  return std::tuple{a, b, c, d, e, f, g, h};
+  const auto& [a, b, c, d, e, f, g, h, i] = x;
+  return std::tuple{a, b, c, d, e, f, g, h, i};
 }
 
 auto fields_of(const spec_observe& x) {
@@ -82,7 +82,7 @@ auto fields_of(const spec_observe& x) {
 auto fields_of(const cluster_spec& x) {
   const auto& [name, protocol, balancer, sync, machine, nodes, protocol_options, named, balancer_options,
                sync_options, timeouts, limits, tls, users, insecure, audit, observe, warnings, keyspaces,
-               etcd, node_pattern, replace_empty, pools, allowed_origins, program_id, program_settings,
+               etcd, node_pattern, replace_empty, pools, allowed_origins, allowed_hosts, program_id, program_settings,
                confirm_results] = x;
   const auto& [writes, reads] = audit;
   const auto& [progress] = etcd;
@@ -97,7 +97,7 @@ auto fields_of(const cluster_spec& x) {
                                    node_pattern,   replace_empty,
                                    pools,          allowed_origins,
                                    program_id,     program_settings,
-                                   confirm_results},
+                                   confirm_results, allowed_hosts},
                         fields_of(nodes.back()), fields_of(timeouts), fields_of(limits), fields_of(tls),
                         fields_of(observe));
 }
@@ -125,13 +125,14 @@ TEST_CASE("check_spec keeps a spec in which no field has its default") {
   const auto text = std::get<spec_text>(read_spec_text(every_key, "spec"));
   for (const auto& key : all_keys()) {
     CAPTURE(key);
-    // A pattern of nodes is read as a list.
-    CHECK((parent_of(key) == "cluster.nodes" ||
+    // A pattern of nodes is read as a list, and cluster.security stands for other keys.
+    CHECK((parent_of(key) == "cluster.nodes" || key == "cluster.security" ||
            std::ranges::any_of(text.keys, [&](const auto& one) { return pattern_of(one.path) == key; })));
   }
   auto spec = checked(parse_spec(every_key, more_names()));
   spec.warnings = {"from the file"};
   spec.node_pattern = "n{i}";
+  spec.tls.is_generated = true;
   // A certificate can be required only with TLS for clients, so one of the two keeps its default.
   for (const auto clients : {false, true}) {
     spec.tls.clients = spec.tls.require_client_certificate = clients;

@@ -139,7 +139,7 @@ std::vector<quorate::http_page> custom_routes() {
   caf::actor_system_config config;
   config.set("caf.scheduler.policy", "sharing");
   caf::actor_system system{config};
-  const quorate::node_options options{
+  quorate::node_options options{
       .name = value(argv[2]),
       .data_dir = value(argv[3]),
       .on_log = [](quorate::log_level,
@@ -150,6 +150,8 @@ std::vector<quorate::http_page> custom_routes() {
             std::_Exit(1);
           },
       .report_crashes = true};
+  if (std::filesystem::exists("token"))
+    options.join_token_file = "token";
   const quorate::embedded_node node{system, std::filesystem::path{value(argv[1])}, options,
                                     std::move(actors)};
   for (;;)

@@ -14,6 +14,10 @@ std::string instance_state::current_user() const {
   return sender != nullptr ? sender->user() : std::string{};
 }
 
+std::string instance_state::current_tracestate() {
+  return trace_link::tracestate(calls.trace_of(current_call()));
+}
+
 std::string instance_state::current_traceparent() {
   return trace_link::traceparent(calls.trace_of(current_call()));
 }

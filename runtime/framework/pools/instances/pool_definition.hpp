@@ -53,6 +53,7 @@ struct instance_state {
   [[nodiscard]] bool is_valid() const { return is_wanted && has_lease(); }
   [[nodiscard]] std::string current_user() const;
   [[nodiscard]] std::string current_traceparent();
+  [[nodiscard]] std::string current_tracestate();
   /// The ID of the call that is being handled, or 0.
   [[nodiscard]] std::uint64_t current_call() const;
 };

@@ -11,6 +11,7 @@
 #include "runtime/framework/pools/instance_group.hpp"
 #include "runtime/framework/pools/key_group.hpp"
 #include "runtime/framework/replicated/trace_link.hpp"
+#include "runtime/messages/handler_lines.hpp"
 
 #include <caf/action.hpp>
 #include <caf/actor_system.hpp>
@@ -377,7 +378,7 @@ private:
       const auto call = calls_.extract(result.number);
       if (call && call.mapped().instance)
         call.mapped().instance->calls.remove(result.number);
-      if (call && call.mapped().span)
+      if (call && call.mapped().span && trace_link::is_sampled(call.mapped().span->own))
         end_span(std::move(*call.mapped().span), result.code);
       reports_.results.push_back(std::move(result));
     }
@@ -386,7 +387,8 @@ private:
       return;
     if (counts.failures > term.reported.failures &&
         (!term.definition->is_virtual || now_ >= warn_again_at_)) {
-      setup_.warn("an instance of " + quoted(term.definition->name()) + " " + counts.last_failure);
+      setup_.warn("an instance of " + quoted(term.definition->name()) + " " +
+                  with_marked_detail(counts.last_failure));
       warn_again_at_ = now_ + key_failure_log_interval;
     }
     term.reported = counts;

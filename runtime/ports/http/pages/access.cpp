@@ -239,6 +239,10 @@ ordered_json token_json(const access::Token& one, std::uint64_t now) {
   if (!one.label().empty())
     out["label"] = one.label();
   out["login"] = one.login();
+  if (!one.ancestors().empty())
+    out["created_by_token"] = one.ancestors(0);
+  if (!one.creator().empty())
+    out["created_by"] = one.creator();
   out["expires_in_s"] = one.expires_ms() > now ? (one.expires_ms() - now) / 1'000 : 0;
   return out;
 }
@@ -292,7 +296,112 @@ std::variant<own_request, http_answer> with_password(access::Change change, cons
   return own_request{request_for(change), {}};
 }
 
+/// If-Match: * and If-None-Match: * say whether the user or role must exist, and PATCH implies the former.
+problem read_condition(const page_request& asked, access::Change& change) {
+  const auto& fields = asked.fields;
+  const auto must_exist = asked.method == http_method::patch || !fields.if_match.empty();
+  const auto is_wildcard = [](std::string_view header) { return header.empty() || header == "*"; };
+  if (!is_wildcard(fields.if_match) || !is_wildcard(fields.if_none_match) ||
+      (must_exist && !fields.if_none_match.empty()))
+    return bad_parameter(
+        "Users and roles have no ETags. Send If-None-Match: * with PUT to create one, or use PATCH to "
+        "change one that exists.");
+  change.set_condition(must_exist                     ? access::Change::EXISTS
+                       : fields.if_none_match.empty() ? access::Change::ANY
+                                                      : access::Change::ABSENT);
+  return std::nullopt;
+}
+
+problem complete_change(access::Change& change, const page_request& asked, const edge_backend& node) {
+  const auto failed = node.data->access()->complete(change, asked.who);
+  return failed ? problem{error_answer(failed->code, failed->body)} : std::nullopt;
+}
+
+page_result completed_request(access::Change change, const page_request& asked, const edge_backend& node) {
+  if (auto found = complete_change(change, asked, node))
+    return std::move(*found);
+  return request_for(change);
+}
+
+/// Reads a field of a user's body, other than the passwords. Returns false if there is no such field.
+bool read_user_field(const std::string& name, const json& v, bool is_patch, access::Change::SetUser& user,
+                     problem& found) {
+  if ((name == "disabled" || (is_patch && name == "revoke_credentials")) && !v.is_boolean()) {
+    found = must_be(name, "true or false");
+  } else if (name == "disabled") {
+    user.set_disabled(v.get<bool>());
+  } else if (name == "roles") {
+    user.set_set_roles(true);
+    found = read_names(name, v, [&](std::string role) { user.add_roles(std::move(role)); });
+  } else if (name == "requests_per_second") {
+    found = read_number(name, v, [&](auto n) { user.set_requests_per_second(n); });
+  } else if (name == "bytes_per_second") {
+    found = read_number(name, v, [&](auto n) { user.set_bytes_per_second(n); });
+  } else if (is_patch && name == "add_roles") {
+    found = read_names(name, v, [&](std::string role) { user.add_given_roles(std::move(role)); });
+  } else if (is_patch && name == "remove_roles") {
+    found = read_names(name, v, [&](std::string role) { user.add_taken_roles(std::move(role)); });
+  } else if (is_patch && name == "revoke_credentials") {
+    user.set_revoke_credentials(v.get<bool>());
+  } else {
+    return false;
+  }
+  return true;
+}
+
+/// Creates a token, in place of `replaced` unless that is null.
+page_result token_page(const page_request& asked, const edge_backend& node, const access::Token* replaced) {
+  access::Token token;
+  if (replaced != nullptr) {
+    token.set_user(replaced->user());
+    token.set_label(replaced->label());
+  } else if (asked.who.name.starts_with(user_prefix)) {
+    token.set_user(asked.who.name.substr(user_prefix.size()));
+  }
+  std::optional<std::uint64_t> seconds;
+  if (auto found = read_object(asked.body.empty() ? "{}" : asked.body,
+                               R"({"user":"alice","label":"backup","expires_in_s":86400})",
+                               [&](const std::string& name, const json& v, problem& f) {
+                                 if ((name == "user" || name == "label") && !v.is_string())
+                                   f = must_be(name, "a string");
+                                 else if (name == "user")
+                                   token.set_user(v.get<std::string>());
+                                 else if (name == "label")
+                                   token.set_label(v.get<std::string>());
+                                 else if (name == "expires_in_s")
+                                   f = read_number(name, v, [&](auto n) { seconds = n; });
+                                 else
+                                   return false;
+                                 return true;
+                               }))
+    return std::move(*found);
+  if (seconds && (*seconds == 0 || *seconds > token_seconds_max))
+    return must_be("expires_in_s", "from 1 to " + std::to_string(token_seconds_max));
+  if (token.user().empty())
+    return error_answer(http_error::missing_field, "The field \"user\" is missing.");
+  if (asked.fields.authorization.empty() && node.data->level() >= lasting_revocation_level)
+    token.set_certificate(std::string{asked.fields.certificate_id});
+  // The default lifetime shrinks to what the caller may have; an explicit one that is longer is rejected.
+  const auto rules = seconds ? nullptr : node.data->access()->rules();
+  const auto limit = rules ? rules->token_expiry_limit(asked.who) : std::nullopt;
+  return token_request(issue_token(std::move(token), seconds.value_or(30 * day_seconds),
+                                   limit.value_or(UINT64_MAX), false, calendar_of(node),
+                                   replaced != nullptr ? replaced->number() : 0));
+}
+
 }  // namespace
+
+http_answer revocation_answer(std::string_view body, std::string_view) {
+  ordered_json out{{"status", "success"}};
+  access::Revoked revoked;
+  if (!revoked.ParseFromArray(body.data(), static_cast<int>(body.size())))
+    return unreadable_answer();
+  if (revoked.count() > 0)
+    out["revoked"] = revoked.count();
+  for (const auto& one : revoked.tokens())
+    out["revoked_tokens"].push_back({{"number", one.number()}, {"user", one.user()}, {"label", one.label()}});
+  return answer_with(out);
+}
 
 http_answer access_done(std::string_view, std::string_view) {
   return {.body = R"({"status":"success"})"};
@@ -333,7 +442,7 @@ http_answer access_answer(std::string_view body, std::string_view) {
       {{"status", "success"}, {"mode", page->judged() ? "users" : "open"}, {"warnings", warnings_of(*page)}});
 }
 
-page_result put_mode(const page_request& asked, const edge_backend&) {
+page_result put_mode(const page_request& asked, const edge_backend& node) {
   std::string mode;
   if (auto found =
           read_object(asked.body, R"({"mode":"users"})", [&](const auto& name, const json& v, problem& f) {
@@ -348,7 +457,7 @@ page_result put_mode(const page_request& asked, const edge_backend&) {
     return must_be("mode", R"("users" or "open")");
   access::Change change;
   change.set_judged(mode == "users");
-  return request_for(change);
+  return completed_request(std::move(change), asked, node);
 }
 
 page_result get_users(const page_request&, const edge_backend&) {
@@ -359,7 +468,7 @@ http_answer users_answer(std::string_view body, std::string_view) {
   return list_answer(body, "users", &access::Page::users, user_json);
 }
 
-page_result put_user(const page_request& asked, const edge_backend&) {
+page_result put_user(const page_request& asked, const edge_backend& node) {
   access::Change change;
   auto& user = *change.mutable_set_user();
   user.set_name(std::string{asked.name});
@@ -376,19 +485,8 @@ page_result put_user(const page_request& asked, const edge_backend&) {
                           page.password = secret_text{v.get<std::string>()};
                         else if (name == "old_password")
                           f = must_be(name, "a string");
-                        else if (name == "roles") {
-                          user.set_set_roles(true);
-                          f = read_names(name, v, [&](std::string role) { user.add_roles(std::move(role)); });
-                        } else if (name == "disabled" && v.is_boolean())
-                          user.set_disabled(v.get<bool>());
-                        else if (name == "disabled")
-                          f = must_be(name, "true or false");
-                        else if (name == "requests_per_second")
-                          f = read_number(name, v, [&](auto n) { user.set_requests_per_second(n); });
-                        else if (name == "bytes_per_second")
-                          f = read_number(name, v, [&](auto n) { user.set_bytes_per_second(n); });
                         else
-                          return false;
+                          return read_user_field(name, v, asked.method == http_method::patch, user, f);
                         return true;
                       }))
     return std::move(*found);
@@ -397,22 +495,31 @@ page_result put_user(const page_request& asked, const edge_backend&) {
       return must_be("old_password", "omitted unless you change your own password");
     page.guesses_for = user.name();
   }
-  if (!password.empty()) {
+  if (!password.empty())
     user.set_password("pending");
+  if (auto found = read_condition(asked, change))
+    return std::move(*found);
+  // A misspelt name must not make a new user in place of disabling or limiting the right one.
+  if (!user.has_password() && !user.set_roles() && change.condition() == access::Change::ANY &&
+      (user.disabled() || user.has_requests_per_second() || user.has_bytes_per_second()))
+    change.set_condition(access::Change::EXISTS);
+  if (auto found = complete_change(change, asked, node))
+    return std::move(*found);
+  if (!password.empty()) {
     // A retry under an idempotency key has to be the same command, including the salt.
     std::string salt_seed;
     if (const auto key = asked.fields.idempotency_key; !key.empty())
-      salt_seed = (asked.who.name + "\n" + user.name() + "\n").append(key);
+      salt_seed = (asked.who.name + "\n").append(asked.name).append("\n").append(key);
     page.work = [change, password, salt_seed] { return with_password(change, password, salt_seed); };
   }
   page.draft = own_request{request_for(change), {}};
   return page;
 }
 
-page_result delete_user(const page_request& asked, const edge_backend&) {
+page_result delete_user(const page_request& asked, const edge_backend& node) {
   access::Change change;
   change.set_delete_user(std::string{asked.name});
-  return request_for(change);
+  return completed_request(std::move(change), asked, node);
 }
 
 http_answer roles_answer(std::string_view body, std::string_view) {
@@ -423,21 +530,33 @@ page_result put_role(const page_request& asked, const edge_backend& node) {
   access::Change change;
   auto& role = *change.mutable_set_role();
   role.set_name(std::string{asked.name});
-  if (auto found = read_object(
-          asked.body, R"({"grants":[{"verbs":["read","write"],"service":"key_value","prefix":"b/"}]})",
-          [&](const std::string& name, const json& v, problem& f) {
-            if (name != "grants")
-              return false;
-            if (!v.is_array())
-              f = must_be(name, "a list of grants");
-            for (const auto& one : v)
-              if (!f)
-                f = read_grant(one, node.services, *role.mutable_role()->add_grants());
-            return true;
-          }))
+  const auto is_patch = asked.method == http_method::patch;
+  const auto read_grants = [&](const std::string& name, const json& v, problem& f) {
+    auto* grants = !is_patch && name == "grants"         ? role.mutable_role()->mutable_grants()
+                   : is_patch && name == "add_grants"    ? role.mutable_given_grants()
+                   : is_patch && name == "remove_grants" ? role.mutable_taken_grants()
+                                                         : nullptr;
+    if (grants == nullptr)
+      return false;
+    if (!v.is_array())
+      f = must_be(name, "a list of grants");
+    for (const auto& one : v)
+      if (!f)
+        f = read_grant(one, node.services, *grants->Add());
+    return true;
+  };
+  const auto example = std::string{is_patch ? R"({"add_grants")" : R"({"grants")"} +
+                       R"(:[{"verbs":["read","write"],"service":"key_value","prefix":"b/"}]})";
+  if (auto found = read_object(asked.body, example, read_grants))
+    return std::move(*found);
+  if (is_patch && role.given_grants().empty() && role.taken_grants().empty())
+    return error_answer(http_error::missing_field,
+                        R"(The body needs a grant in "add_grants" or "remove_grants".)");
+  if (auto found =
+          read_condition(asked, change).or_else([&] { return complete_change(change, asked, node); }))
     return std::move(*found);
   // This must not reach the log earlier: older replicas would take it for a grant outside keyspaces.
-  if (has_keyspace_grant(role.role()) && node.data->has_joined() &&
+  if (has_keyspace_grant(change.set_role().role()) && node.data->has_joined() &&
       node.data->level() < keyspace_grants_level)
     return error_answer(
         node.data->level() == 0 ? errc::not_founded : errc::not_spoken,
@@ -465,35 +584,21 @@ page_result get_tokens(const page_request&, const edge_backend& node) {
 }
 
 page_result post_token(const page_request& asked, const edge_backend& node) {
-  access::Token token;
-  if (asked.who.name.starts_with(user_prefix))
-    token.set_user(asked.who.name.substr(user_prefix.size()));
-  std::optional<std::uint64_t> seconds;
-  if (auto found = read_object(asked.body.empty() ? "{}" : asked.body,
-                               R"({"user":"alice","label":"backup","expires_in_s":86400})",
-                               [&](const std::string& name, const json& v, problem& f) {
-                                 if ((name == "user" || name == "label") && !v.is_string())
-                                   f = must_be(name, "a string");
-                                 else if (name == "user")
-                                   token.set_user(v.get<std::string>());
-                                 else if (name == "label")
-                                   token.set_label(v.get<std::string>());
-                                 else if (name == "expires_in_s")
-                                   f = read_number(name, v, [&](auto n) { seconds = n; });
-                                 else
-                                   return false;
-                                 return true;
-                               }))
-    return std::move(*found);
-  if (seconds && (*seconds == 0 || *seconds > token_seconds_max))
-    return must_be("expires_in_s", "from 1 to " + std::to_string(token_seconds_max));
-  if (token.user().empty())
-    return error_answer(http_error::missing_field, "The field \"user\" is missing.");
-  // The default lifetime shrinks to what the caller may have; an explicit one that is longer is rejected.
-  const auto rules = seconds ? nullptr : node.data->access()->rules();
-  const auto limit = rules ? rules->token_expiry_limit(asked.who) : std::nullopt;
-  return token_request(issue_token(std::move(token), seconds.value_or(30 * day_seconds),
-                                   limit.value_or(UINT64_MAX), false, calendar_of(node)));
+  return token_page(asked, node, nullptr);
+}
+
+page_result rotate_token(const page_request& asked, const edge_backend& node) {
+  std::uint64_t number = 0;
+  if (!encoding::parse_number(asked.name, number))
+    return bad_parameter("The token ID must be an integer.");
+  const auto rules = node.data->access()->rules();
+  const auto* replaced = rules ? rules->find_token(number) : nullptr;
+  if (replaced != nullptr)
+    return token_page(asked, node, replaced);
+  // Another node may have just created it.
+  if (!asked.keyspace_lookup)
+    return look_up_keyspaces{true};
+  return error_answer(errc::no_such_token, "There is no API token " + std::to_string(number) + ".");
 }
 
 page_result delete_token(const page_request& asked, const edge_backend&) {

@@ -3,6 +3,7 @@
 #include "actors/hash.hpp"
 #include "runtime/framework/effects/event_table.hpp"
 #include "runtime/observe/hexadecimal.hpp"
+#include "runtime/ports/http/pages/json_body.hpp"
 #include "runtime/ports/http/pages/pages.hpp"
 #include "runtime/shards/shard_count.hpp"
 
@@ -65,7 +66,7 @@ bool read_job_report(std::string_view body, effect_wire::Request::Consume& consu
   // Programs for earlier releases may send anything else.
   if (!body.contains(R"("jobs")") && !body.contains(R"("set_aside")"))
     return true;
-  const auto report = nlohmann::json::parse(body, nullptr, false);
+  const auto report = parse_json_body(body);
   const auto jobs = report.find("jobs");
   if (jobs == report.end() || !jobs->is_array() || jobs->size() > consumer_jobs_max)
     return false;

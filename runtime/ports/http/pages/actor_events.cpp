@@ -42,6 +42,8 @@ void append_actor_event(std::string& out, const effect_wire::Event& event, const
   append_number(out += R"(,"time_ms":)", is_retry ? retried.time_ms() : event.time_ms());
   if (!event.trace().empty())
     append_json_string(out += R"(,"traceparent":)", trace_link::traceparent(event.trace()));
+  if (const auto state = trace_link::tracestate(event.trace()); !state.empty())
+    append_json_string(out += R"(,"tracestate":)", state);
   if (is_retry)
     append_bytes_field(out += ',', "consumer", retried.job().consumer());
   if (event.from().has_key())

@@ -2,18 +2,14 @@
 // Reads the body of POST /append_log.
 #pragma once
 
+#include "runtime/encoding/json_limits.hpp"
+
 #include <cstddef>
 #include <string>
 #include <string_view>
 #include <variant>
 
 namespace quorate {
-
-namespace limits {
-
-inline constexpr std::size_t json_depth_max = 64;  ///< arrays and objects within one another in a value
-
-}  // namespace limits
 
 /// What a client wants to have appended.
 struct append_body {

@@ -11,12 +11,6 @@
 
 namespace quorate {
 
-namespace limits {
-
-inline constexpr std::size_t json_values_max = 32'768;  ///< scalars, arrays and objects in one body
-
-}  // namespace limits
-
 /// The parsed body. It is discarded if the body is not JSON, repeats a field, or exceeds json_depth_max or json_values_max;
 /// parsing stops at that point.
 [[nodiscard]] nlohmann::json parse_json_body(std::string_view body);

@@ -88,9 +88,19 @@ std::variant<msg::OpAnswer, http_answer> response_in(std::string_view body, std:
   return std::move(*guarded);
 }
 
-/// "<revision>.<key in hexadecimal digits>": the last key of a page of entries. A scan of several shards has revision 0.
-std::string place_of(std::int64_t revision, std::string_view key) {
-  return std::to_string(revision) + "." + encoding::to_hex(key);
+constexpr int place_base = 36;
+
+/// "<revision>.<key in hexadecimal digits>": the last key of a page of entries. A scan of several shards has revision 0, and goes on with a
+/// dot for each shard and the difference between its revision and the one before.
+std::string place_after(const msg::RangeAnswer& page) {
+  auto place = std::to_string(page.moment()) + "." + encoding::to_hex(page.entries().rbegin()->key());
+  std::array<char, 16> digits{};
+  for (std::int64_t before = 0; const auto revision : page.shard_revisions())
+    place.append(1, '.').append(
+        digits.data(),
+        std::to_chars(digits.begin(), digits.end(), revision - std::exchange(before, revision), place_base)
+            .ptr);
+  return place;
 }
 
 bool read_place(std::string_view text, bool in_keyspace, msg::Range& out) {
@@ -99,7 +109,16 @@ bool read_place(std::string_view text, bool in_keyspace, msg::Range& out) {
   const auto [dot, failed] = std::from_chars(text.data(), end, revision);
   if (failed != std::errc{} || dot == end || *dot != '.' || revision < (in_keyspace ? 0 : 1))
     return false;
-  const auto key = encoding::from_hex({dot + 1, end});
+  const auto* at = std::find(dot + 1, end, '.');
+  const auto key = encoding::from_hex({dot + 1, at});
+  for (std::int64_t of_shard = 0; at != end; out.add_shard_revisions(of_shard)) {
+    std::int64_t step = 0;
+    const auto read = std::from_chars(at + 1, end, step, place_base);
+    if (*at != '.' || revision != 0 || read.ec != std::errc{} ||
+        __builtin_add_overflow(of_shard, step, &of_shard))
+      return false;
+    at = read.ptr;
+  }
   if (!key)
     return false;
   if (revision > 0)
@@ -273,8 +292,7 @@ http_answer list_keys_answer(std::string_view body, std::string_view) {
   }
   out.body += ']';
   if (answer.more() && answer.entries_size() > 0)
-    out.body +=
-        R"(,"next":")" + place_of(answer.moment(), answer.entries(answer.entries_size() - 1).key()) + "\"";
+    out.body += R"(,"next":")" + place_after(answer) + "\"";
   out.body += '}';
   return out;
 }

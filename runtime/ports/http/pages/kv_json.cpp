@@ -85,6 +85,22 @@ struct field_reader {
     };
     return *this;
   }
+  /// The same for a delete, where a variable that was not set must not select all keys.
+  field_reader& range_to_delete(msg::DeleteRange& deletion) {
+    range(deletion);
+    const auto is_all = object.is_object() && object.value("all", json{}) == true;
+    ways += is_all ? 1 : 0;
+    flag("all", [](bool) {});
+    name_range = [this, is_all, name = name_range,
+                  one = object.contains("key") || object.contains("key_base64")]() -> fault {
+      if (!is_all && !one && prefix.empty() && named.from.empty() && named.to.empty())
+        return append_fault{
+            "wrong_field",
+            R"(An empty "prefix", "from" or "to" deletes nothing. To delete all keys, send "all":true.)"};
+      return name();
+    };
+    return *this;
+  }
 
   fault read(std::string_view what) const {
     if (!object.is_object())
@@ -180,7 +196,7 @@ fault read_op(const json& from, msg::Op& out, int depth) {
     f.flag("count_only", [&r](bool yes) { r.set_count_only(yes); });
   } else if (name == "delete") {
     auto& d = *out.mutable_delete_range();
-    f.range(d).flag("previous", [&d](bool yes) { d.set_prev_kv(yes); });
+    f.range_to_delete(d).flag("previous", [&d](bool yes) { d.set_prev_kv(yes); });
     f.flag("in_parts",
            [&d](bool yes) { d.set_parts(yes ? msg::DeleteRange::IF_TOO_LARGE : msg::DeleteRange::WHOLE); });
   } else {

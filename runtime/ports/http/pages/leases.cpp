@@ -55,7 +55,7 @@ std::optional<page_result> find_lease_store(const page_request& asked, const edg
       access_need{access_verb::read, out.machine->services ? key_value_service : service_id{0}}};
   place_in_keyspace(all_keys, asked.keyspace, machine);
   if (known->view->rules->refuse(asked.who, all_keys))
-    out.owner = asked.who.name;
+    out.owner = owner_name(asked.who);
   return std::nullopt;
 }
 

@@ -142,9 +142,8 @@ std::optional<failure> log_events(std::string& out, const feed_row& row, stream_
   const auto next = wish.next ? wish.next->first : wish.from;
   // Only the first row may begin anywhere: behind it something would be missing.
   const auto anywhere = std::exchange(wish.from_first, false);
-  if (row.position() > next && !anywhere)
-    return failure{errc::compacted, "The log begins at entry " + std::to_string(row.position()) +
-                                        "; earlier entries were trimmed before this stream delivered them."};
+  if (auto lost = anywhere ? status{} : check_log_position(row.position(), row.bytes.view(), next))
+    return lost;
   for (const auto& entry : entries_in(row.position(), row.bytes.view())) {
     if (entry.index < next)
       continue;

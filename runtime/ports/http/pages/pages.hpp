@@ -144,6 +144,8 @@ handler post_run_terminate;
 handler post_run_erase;
 handler get_task;
 handler post_task_outcome;
+/// Whether a page for observers may show this user the keys and failure texts of handlers.
+[[nodiscard]] bool may_see_handler_text(const page_request& asked, const edge_backend& node);
 handler get_pools;
 /// `page_request::name` is "POOL/MESSAGE".
 handler post_pool_message;
@@ -174,7 +176,10 @@ handler delete_role;
 handler get_tokens;
 answerer tokens_answer;
 handler post_token;
+handler rotate_token;
 handler delete_token;
+/// Lists the tokens that a change has revoked with it.
+answerer revocation_answer;
 handler post_login;
 handler get_changes;
 answerer changes_answer;

@@ -4,6 +4,7 @@
 #include "runtime/framework/replicated/actor_request.hpp"
 #include "runtime/framework/replicated/pool_interface.hpp"
 #include "runtime/machines/actor_machine.hpp"
+#include "runtime/messages/handler_lines.hpp"
 #include "runtime/messages/pool_messages.hpp"
 #include "runtime/messages/pools.pb.h"
 #include "runtime/ports/gateway/edge_backend.hpp"
@@ -17,22 +18,24 @@ namespace quorate::pages {
 
 namespace {
 
-nlohmann::ordered_json pool_node_json(const pool_wire::Survey::Node& node, bool is_virtual) {
+nlohmann::ordered_json pool_node_json(const pool_wire::Survey::Node& node, bool is_virtual, bool shows_text) {
   const auto& pool = node.pool();
-  nlohmann::ordered_json entry{{"name", node.name()},
-                               {"reachable", node.reachable()},
-                               {"draining", node.draining()},
-                               {"instances", pool.instances()},
-                               {"running", pool.running()},
-                               {"concurrency", pool.concurrency()},
-                               {"load", pool.load()},
-                               {"completed", pool.completed()},
-                               {"restarts", pool.restarts()},
-                               {"failures_in_a_row", pool.failures_in_a_row()},
-                               {"last_failure", pool.last_failure()},
-                               {"failed_calls_in_a_row", pool.failed_calls_in_a_row()},
-                               {"hanging", pool.stall() == pool_wire::Pool::OVERDUE},
-                               {"stuck", pool.stuck()}};
+  nlohmann::ordered_json entry{
+      {"name", node.name()},
+      {"reachable", node.reachable()},
+      {"draining", node.draining()},
+      {"instances", pool.instances()},
+      {"running", pool.running()},
+      {"concurrency", pool.concurrency()},
+      {"load", pool.load()},
+      {"completed", pool.completed()},
+      {"restarts", pool.restarts()},
+      {"failures_in_a_row", pool.failures_in_a_row()},
+      {"last_failure",
+       shows_text ? pool.last_failure() : without_handler_text(with_marked_detail(pool.last_failure()))},
+      {"failed_calls_in_a_row", pool.failed_calls_in_a_row()},
+      {"hanging", pool.stall() == pool_wire::Pool::OVERDUE},
+      {"stuck", pool.stuck()}};
   if (pool.lease() != 0)
     entry["token"] = pool.lease();
   if (is_virtual)
@@ -52,7 +55,7 @@ nlohmann::ordered_json pool_messages_json(const pool_interface& pool) {
   return messages;
 }
 
-http_answer pool_survey_answer(const data_backend& node, std::string_view body) {
+http_answer pool_survey_answer(const data_backend& node, bool shows_text, std::string_view body) {
   pool_wire::Survey survey;
   if (!survey.ParseFromArray(body.data(), static_cast<int>(body.size())))
     return unreadable_answer();
@@ -68,7 +71,7 @@ http_answer pool_survey_answer(const data_backend& node, std::string_view body) 
     if (const auto* own = node.find_pool(pool.name()))
       entry["messages"] = pool_messages_json(*own);
     for (const auto& one : pool.nodes())
-      entry["nodes"].push_back(pool_node_json(one, pool.partitions() > 0));
+      entry["nodes"].push_back(pool_node_json(one, pool.partitions() > 0, shows_text));
     page["pools"].push_back(std::move(entry));
   }
   // A failure's text is any bytes.
@@ -112,11 +115,13 @@ http_answer reset_fences_answer(std::string_view body) {
 
 }  // namespace
 
-page_result get_pools(const page_request&, const edge_backend& node) {
+page_result get_pools(const page_request& asked, const edge_backend& node) {
   if (auto refusal = refusal_before_joining(node))
     return std::move(*refusal);
-  own_request survey{{},
-                     [data = node.data](std::string_view body) { return pool_survey_answer(*data, body); }};
+  own_request survey{
+      {}, [data = node.data, shows_text = may_see_handler_text(asked, node)](std::string_view body) {
+        return pool_survey_answer(*data, shows_text, body);
+      }};
   survey.request.kind = request_kind::read_local;
   survey.request.for_pool = true;
   return survey;

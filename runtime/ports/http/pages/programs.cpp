@@ -25,10 +25,12 @@ page_result pass_to_replicas(const program_request& request, const edge_backend&
 page_result get_programs(const page_request& asked, const edge_backend& node) {
   if (!node.data->has_joined())
     return without_programs();
+  return http_answer{.body = node.monitor->programs(may_see_handler_text(asked, node))};
+}
+
+bool may_see_handler_text(const page_request& asked, const edge_backend& node) {
   const auto rules = node.data->access()->rules();
-  // Observing the cluster does not include its data.
-  const auto may_see_keys = rules && (!rules->judged() || rules->is_admin(asked.who));
-  return http_answer{.body = node.monitor->programs(may_see_keys)};
+  return rules && (!rules->judged() || rules->is_admin(asked.who));
 }
 
 page_result abort_slow_calls(const page_request&, const edge_backend& node) {

@@ -26,7 +26,7 @@
   "host" (print "{name}." $name ".${POD_NAMESPACE}.svc." $.Values.clusterDomain)
   "port" 7101 "listen" (print $bind ":7101") "http" (print $bind ":8101") }}
 {{- if $.Values.etcd.enabled }}{{ $_ := set $nodes "etcd" (print $bind ":2379") }}{{ end }}
-{{- if include "quorate.zoneField" $ }}{{ $_ := set $nodes "zone" "${ZONE}" }}{{ end }}
+{{- $_ := set $nodes "zone" "${ZONE}" }}
 {{- $tls := dict "ca" "/certs/ca.pem" "certificate" "/certs/{node}.pem" "key" "/certs/{node}.key" }}
 {{- if not $.Values.tls.certManager.enabled }}{{ $_ := set $tls "crl" "/certs/crl.pem" }}{{ end }}
 {{- $cluster := dict "protocol" $.Values.protocol "nodes" $nodes "tls" $tls "replace_empty" $.Values.replaceEmpty.enabled

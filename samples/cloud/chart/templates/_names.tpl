@@ -74,10 +74,26 @@ app: {{ include "quorate.name" . | quote }}
 {{ (.Values.serviceAccount).name | default (and (include "quorate.createsAccount" .) (include "quorate.name" .)) }}
 {{- end }}
 
-{{- /* The pod's field that names its zone; empty if each pod is its own zone. */}}
+{{- /* Earlier charts saved to the volume by default, and an upgrade keeps that. */}}
+{{- define "quorate.backupTarget" -}}
+{{- $backup := .Values.backup }}
+{{- if not (or $backup.target $backup.volume.existingClaim .Release.IsUpgrade) }}
+{{- fail "set backup.target to s3://BUCKET/PREFIX, or to /backups for a volume that is lost with this namespace; or set backup.enabled=false" }}
+{{- end }}
+{{- $backup.target | default "/backups" }}
+{{- end }}
+
+{{- define "quorate.createsBackupVolume" -}}
+{{- if and .Values.backup.enabled (not .Values.backup.volume.existingClaim) }}
+{{- if eq (include "quorate.backupTarget" .) "/backups" }}true{{ end }}
+{{- end }}
+{{- end }}
+
+{{- /* The pod's field that names its zone. */}}
 {{- define "quorate.zoneField" -}}
 {{- $zones := .Values.zones }}
 {{- if $zones.fieldPath }}{{ $zones.fieldPath }}
 {{- else if or (eq $zones.spread "required") $zones.separateVoters }}metadata.labels['topology.kubernetes.io/zone']
+{{- else }}spec.nodeName
 {{- end }}
 {{- end }}

@@ -1,8 +1,11 @@
 {{- /* SPDX-License-Identifier: BSD-3-Clause */}}
 {{- $backup := .Values.backup }}
 {{- if $backup.enabled }}
-{{- $target := $backup.target | default "/backups" }}
-{{- if not (or $backup.target $backup.volume.existingClaim) }}
+{{- $target := include "quorate.backupTarget" . }}
+{{- if and (hasPrefix "s3://" $target) (not $backup.keySecret) (not $backup.unencrypted) }}
+{{- fail "backups in S3 need backup.keySecret, or backup.unencrypted=true to save the data in plain text" }}
+{{- end }}
+{{- if include "quorate.createsBackupVolume" . }}
 apiVersion: v1
 kind: PersistentVolumeClaim
 {{ include "quorate.metadata" (list . "-backups") }}
@@ -36,7 +39,7 @@ spec:
           containers:
             - name: backup
               {{- include "quorate.cli" . | nindent 14 }}
-              args: [backup, create, {{ quote $target }}, --keep={{ int $backup.keep }}{{ if $backup.keySecret }}, --key-file=/backup-key/key{{ end }}]
+              args: [backup, create, {{ quote $target }}, --keep={{ int $backup.keep }}{{ if $backup.keySecret }}, --key-file=/backup-key/key{{ else if $backup.unencrypted }}, --unencrypted{{ end }}]
               env:
                 - { name: QUORATE_ENDPOINTS, value: "{{ include "quorate.name" . }}-clients:8101" }
                 - { name: QUORATE_IDENTITY, value: /identity/backup }

@@ -97,9 +97,8 @@ spec:
           env:
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: POD_NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
-            {{- with include "quorate.zoneField" . }}
-            - { name: ZONE, valueFrom: { fieldRef: { fieldPath: {{ quote . }} } } }
-            {{- end }}
+            - { name: ZONE, valueFrom: { fieldRef: { fieldPath: {{ include "quorate.zoneField" . | quote }} } } }
+            - { name: QUORATE_LEVEL_DELAY, value: {{ .Values.levelDelay | default "24h" | quote }} }
             {{- include "quorate.storeEnv" (list . $source) | trim | nindent 12 }}
           {{- with .Values.extraEnvFrom }}
           envFrom: {{ toJson . }}

@@ -26,9 +26,36 @@
     {{- include "quorate.storeVolumes" (list . $source) | trim | nindent 4 }}
 {{- end }}
 
+{{- define "quorate.adoptPod" -}}
+{{- $target := include "quorate.backupTarget" . -}}
+{{ include "quorate.jobPod" . }}
+  {{- include "quorate.podAccount" . | nindent 2 }}
+  containers:
+    - name: adopt
+      {{- include "quorate.cli" . | nindent 6 }}
+      args: [backup, adopt, {{ quote $target }}, --wait=6h]
+      env:
+        - { name: QUORATE_ENDPOINTS, value: {{ include "quorate.voterEndpoints" . | quote }} }
+        - { name: QUORATE_IDENTITY, value: /identity/admin }
+        {{- include "quorate.storeEnv" (list . $target) | trim | nindent 8 }}
+      {{- with .Values.extraEnvFrom }}
+      envFrom: {{ toJson . }}
+      {{- end }}
+      volumeMounts:
+        - { name: identity, mountPath: /identity }
+        {{- include "quorate.storeMounts" (list . false $target) | trim | nindent 8 }}
+  volumes:
+    {{- include "quorate.identityVolume" (list . "admin") | nindent 4 }}
+    {{- include "quorate.storeVolumes" (list . $target) | trim | nindent 4 }}
+{{- end }}
+
 {{- if and .Values.restore.source (ne .Values.restore.step "cluster") }}
 {{- /* Not a hook, so that it also runs if Helm times out. */}}
 {{ include "quorate.plainJob" (list . "-restore" (include "quorate.restorePod" .)) }}
+{{- if .Values.restore.adopt }}
+---
+{{ include "quorate.plainJob" (list . "-adopt" (include "quorate.adoptPod" .)) }}
+{{- end }}
 {{- if not .Values.plainManifest }}
 ---
 # Keeps Helm from reporting success before the data is back.

@@ -11,17 +11,15 @@
       args: [{{ quote $connection }}, --identity=/identity/admin, health, --live, --wait=1d]
       volumeMounts: [{ name: identity, mountPath: /identity }]
   containers:
-    {{- range $user, $roles := include "quorate.users" . | fromJson }}
-    - name: add-{{ $user }}
-      {{- include "quorate.cli" $ | nindent 6 }}
-      args: [{{ quote $connection }}, --identity=/identity/admin, user, add, {{ quote $user }}, --if-absent
-        {{- range $roles }}, {{ print "--role=" . | quote }}{{ end }}]
+    - name: users
+      {{- include "quorate.cli" . | nindent 6 }}
+      args: [{{ quote $connection }}, --identity=/identity/admin, user, sync, chart-user
+        {{- range $user, $roles := include "quorate.users" . | fromJson }}, {{ print $user "=" (join "," $roles) | quote }}{{ end }}]
       volumeMounts: [{ name: identity, mountPath: /identity }]
-    {{- end }}
   volumes:
     {{- include "quorate.identityVolume" (list . "admin") | nindent 4 }}
     {{- /* During a restore, this pod must not keep the volume attached to another machine. */}}
-    {{- if and .Values.backup.enabled (not (or .Values.backup.target .Values.backup.volume.existingClaim (.Values.restore.source | default "" | hasPrefix "/"))) }}
+    {{- if and (include "quorate.createsBackupVolume" .) (not (.Values.restore.source | default "" | hasPrefix "/")) }}
     # Many storage classes bind a claim only when a pod names it, and `helm --wait` waits for that.
     - { name: backups, persistentVolumeClaim: { claimName: {{ include "quorate.name" . }}-backups } }
     {{- end }}

@@ -28,8 +28,8 @@ kvs::msg::Txn sample_txn(bool extras) {
   range.set_max_create_revision(9);
   auto& deletion = *txn.add_success()->mutable_delete_range();
   deletion.set_prev_kv(true);
-  deletion.set_parts(extras ? kvs::msg::DeleteRange::NEXT : kvs::msg::DeleteRange::IF_TOO_LARGE);
   if (extras) {
+    deletion.set_parts(kvs::msg::DeleteRange::NEXT);
     put.set_ttl_ms(5);
     put.set_content_type("text/plain");
     range.set_no_count(true);

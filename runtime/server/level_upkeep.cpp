@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: BSD-3-Clause
+#include "runtime/server/level_upkeep.hpp"
+
+#include "actors/bytes.hpp"
+#include "actors/wording.hpp"
+#include "runtime/members/epoch_record.hpp"
+#include "runtime/members/founding.hpp"
+
+#include <caf/config_value.hpp>
+
+#include <cstdlib>
+
+namespace quorate {
+
+namespace {
+
+/// A key among the bootstrap rows. Its value is a level (4 bytes) and a time in milliseconds since 1970 (8), little-endian.
+constexpr std::string_view level_supported_key = "lv";
+constexpr duration level_poll_interval = std::chrono::seconds{1};
+constexpr duration level_report_lifetime = std::chrono::seconds{10};
+
+}  // namespace
+
+std::expected<std::optional<duration>, failure> read_level_delay() {
+  constexpr duration longest = std::chrono::days{365};
+  const auto* variable = std::getenv("QUORATE_LEVEL_DELAY");
+  const std::string text = variable == nullptr || *variable == '\0' ? "24h" : variable;
+  if (text == "never")
+    return std::nullopt;
+  const auto parsed = caf::config_value::parse(text);
+  const auto* delay = parsed ? caf::get_if<caf::timespan>(&*parsed) : nullptr;
+  if (delay == nullptr || *delay < duration{0} || *delay > longest)
+    return std::unexpected{failure{
+        errc::bad_config, "QUORATE_LEVEL_DELAY is " + quorate::quoted(text) +
+                              "; it must be never, or a time of up to a year such as 0s, 30min or 72h"}};
+  return *delay;
+}
+
+level_upkeep::level_upkeep(parts node, const journal& saved, std::shared_ptr<job_thread> thread)
+    : node_(std::move(node)) {
+  const auto row = saved.view(lasting_role(founding::kind))->get(level_supported_key).value_or("");
+  byte_reader in{row};
+  supported_ = in.little<std::uint32_t>();
+  since_ms_ = in.little<std::uint64_t>();
+  job_.emplace(std::move(thread), level_poll_interval, [this](const std::stop_token&) { return advance(); });
+}
+
+std::uint32_t level_upkeep::own_wait_s(std::uint32_t present, std::uint32_t next) {
+  const auto now_ms = node_.now_ms();
+  if (const auto supported = next > present ? next : 0; supported != supported_ || now_ms < since_ms_) {
+    supported_ = supported;
+    since_ms_ = now_ms;
+    std::string row;
+    put_little(row, supported_, since_ms_);
+    node_.host.save({{key_prefix_of(lasting_role(founding::kind)) + std::string{level_supported_key}, row,
+                      std::nullopt, false}},
+                    true);
+  }
+  if (!node_.delay)
+    return level_schedule::held;
+  // This node may not have executed the report of the last upgraded node yet.
+  if (present < level_schedule::rollback_level)
+    return 0;
+  const duration waited = std::chrono::milliseconds{supported_ != 0 ? now_ms - since_ms_ : 0};
+  return static_cast<std::uint32_t>(
+      std::chrono::ceil<std::chrono::seconds>(std::max(*node_.delay - waited, duration{0})).count());
+}
+
+duration level_upkeep::advance() {
+  const auto now = node_.host.figures();
+  const auto& record = now.replica.epoch;
+  // During a replay, the record is an old one.
+  if (!record || now.replica.catching_up || !now.peers.majority) {
+    node_.monitor.set_level_outlook(std::nullopt, {});
+    return level_poll_interval;
+  }
+  if (record->level() >= level_newest) {
+    node_.monitor.set_level_outlook(std::nullopt, {});
+    return std::chrono::hours{24};
+  }
+  std::map<node_id, std::uint32_t> waits_s;
+  for (const auto& [id, peer] : now.peers.peers)
+    if (peer.reachable && peer.figures && peer.figures->has_level_wait_s() &&
+        peer.figures_age < level_report_lifetime)
+      waits_s[id] = peer.figures->level_wait_s();
+  waits_s[node_.self] = own_wait_s(record->level(), level_schedule::next_level(*record));
+  // Only a member hears all nodes.
+  const auto outlook = now.replica.member ? level_schedule::outlook_of(*record, waits_s, level_newest)
+                                          : level_schedule::outlook{};
+  node_.monitor.set_level_outlook(waits_s[node_.self], outlook);
+  if (!outlook.is_due() || !now.replica.changes.empty())
+    return level_poll_interval;
+  if (std::exchange(announced_, outlook.level) != outlook.level)
+    node_.log.write(severity::info, "node",
+                    "all nodes support feature level " + std::to_string(outlook.level) + "; raising it");
+  node_.admin.reconfigure({{.what = cluster_wish::kind::level, .level = outlook.level}, level_poll_interval},
+                          [](const reconfiguration_reply&) {});
+  return 2 * level_poll_interval;
+}
+
+}  // namespace quorate
