@@ -37,6 +37,7 @@ bool is_loading(const nlohmann::json& page) {
 
 void query_node(common settings, node_report& report) {
   settings.nodes = endpoint_text(report.address);
+  settings.pin = nullptr;  // The report says which cluster and lineage the node has.
   try {
     auto node = settings.cluster();
     const auto get = [&node](const std::string& target) {

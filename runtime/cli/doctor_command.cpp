@@ -208,7 +208,8 @@ void print_findings(const std::vector<node_report>& reports, const std::vector<f
 }
 
 int run_doctor(const invocation& args) {
-  const auto settings = args.settings();
+  auto settings = args.settings();
+  settings.pin = nullptr;  // Nodes of another cluster or lineage are a finding.
   const diagnosis_limits limits{args.has("--lag-max") ? args.number("--lag-max") : UINT64_MAX,
                                 std::time(nullptr) +
                                     static_cast<std::int64_t>(args.number("--expiry-days")) * 86'400};

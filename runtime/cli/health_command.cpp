@@ -40,6 +40,7 @@ int run_health(const invocation& args) {
                                                        : "/readyz?shards";
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::milliseconds{args.number("--wait")};
   auto settings = args.settings();
+  settings.pin = nullptr;  // Each node answers for itself.
   progress_line progress;
   table rows{{"ENDPOINT", "STATE", "REASON"}};
   auto listing = nlohmann::json::array();

@@ -56,6 +56,7 @@ keyspace_layout newest_layout(const std::vector<node_report>& nodes, const std::
 
 endpoints endpoint_of(common settings, const node_report& node) {
   settings.nodes = endpoint_text(node.address);
+  settings.pin = nullptr;  // A fenced node of an earlier lineage may have the only replica.
   return settings.cluster();
 }
 

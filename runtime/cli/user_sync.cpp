@@ -31,6 +31,8 @@ std::map<std::string, role_list> listed_users(const invocation& args) {
 
 int sync_users(const invocation& args, const nlohmann::json& present) {
   const auto mark = args.utf8("mark");
+  if (mark.contains('='))
+    throw std::invalid_argument{"the first argument names the role that marks the users, so it has no \"=\""};
   const auto wanted = listed_users(args);
   auto to = args.settings().cluster();
   const auto roles = parse_object(ask(to, {"GET", "/access/roles"}).body);
@@ -66,6 +68,7 @@ int sync_users(const invocation& args, const nlohmann::json& present) {
       const nlohmann::json change{{"roles", role_list{mark}}, {"disabled", true}};
       ask(to, {"PUT", "/access/users/" + percent_encoded(name), change.dump(), {{"If-Match", "*"}}});
       outcome["disabled"].push_back(name);
+      print_note("disabled " + name + ", who is not listed");
     }
   print_fields(args.as_json(), outcome);
   return done;

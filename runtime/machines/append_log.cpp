@@ -22,6 +22,9 @@ constexpr std::string_view record_end = "f";
 constexpr std::size_t pruned_records_max = 2'048;
 constexpr std::size_t pruned_record_bytes_max = 1U << 20;
 
+/// The least by which indices jump at a restore, unless the group's own numbers begin higher. Changing it needs a new feature level.
+constexpr std::uint64_t lost_entries_max = 1'000'000'000;
+
 /// What a shard has inherited in a split. It follows the index in the row "first", so that reading it costs no lookup.
 struct log_split {
   std::uint32_t shard = 0;
@@ -274,6 +277,19 @@ std::optional<log_ends> ends_of(const store_view& rows) {
   return ends;
 }
 
+/// Returns the index after the last entry. A gap counts only once an entry follows it, so a restore changes no page.
+std::uint64_t end_of_entries(const log_ends& ends, const store_view& rows) {
+  auto end = ends.count;
+  while (end >= lost_entries_max && end > ends.first) {
+    const auto last = rows.last(record_prefix, record_key(end - 1));
+    const auto first = last ? first_of(last->first) : std::nullopt;
+    if (!first || !record{*first, last->second}.is_gap())
+      break;
+    end = std::max(*first, ends.first);
+  }
+  return end;
+}
+
 /// The log's event_rows::hide_foreign.
 std::string hide_foreign_entries(std::string_view prefix, std::string_view row, const store_view& rows) {
   const auto first_row =
@@ -357,7 +373,6 @@ void append_log::apply(log_index /*index*/, std::span<const command_view> comman
 }
 
 void divisible_log::skip_past(machine_state& state, std::uint64_t floor) const {
-  constexpr std::uint64_t lost_entries_max = 1'000'000'000;
   const auto ends = ends_of(state);
   // A new keyspace comes here too.
   if (state.level() < log_gaps_level || !ends || (shards_ != 0 && ends->count == 0))
@@ -452,10 +467,11 @@ machine_answer append_log::query(std::string_view request, const store_view& vie
   if (wanted->from < ends->first)
     return {errc::compacted, "The log begins at entry " + std::to_string(ends->first) +
                                  ": earlier entries have been trimmed."};
+  const auto end = end_of_entries(*ends, view);
   // A reader that stands beyond the end, of a node that is behind, goes on where there will be something to read.
-  if (wanted->from >= ends->count)
-    return {errc::ok, log_page_writer{}.finish(ends->first, ends->count, ends->count)};
-  page_search search{*wanted, ends->first, ends->count, ends->split};
+  if (wanted->from == end || wanted->from >= ends->count)
+    return {errc::ok, log_page_writer{}.finish(ends->first, end, end)};
+  page_search search{*wanted, ends->first, wanted->from < end ? end : ends->count, ends->split};
 
   // The record that `from` lies in is the last one that begins at or before it.
   if (const auto begin = view.last(record_prefix, record_key(wanted->from)))

@@ -27,13 +27,16 @@ std::expected<std::optional<duration>, failure> read_level_delay() {
   const std::string text = variable == nullptr || *variable == '\0' ? "24h" : variable;
   if (text == "never")
     return std::nullopt;
-  const auto parsed = caf::config_value::parse(text);
+  // CAF's units end with hours.
+  const auto is_in_days = text.ends_with('d');
+  const auto parsed = caf::config_value::parse(is_in_days ? text.substr(0, text.size() - 1) + 'h' : text);
+  const auto factor = is_in_days ? 24 : 1;
   const auto* delay = parsed ? caf::get_if<caf::timespan>(&*parsed) : nullptr;
-  if (delay == nullptr || *delay < duration{0} || *delay > longest)
+  if (delay == nullptr || *delay < duration{0} || *delay > longest / factor)
     return std::unexpected{failure{
         errc::bad_config, "QUORATE_LEVEL_DELAY is " + quorate::quoted(text) +
-                              "; it must be never, or a time of up to a year such as 0s, 30min or 72h"}};
-  return *delay;
+                              "; it must be never, or a time of up to a year such as 0s, 30min or 3d"}};
+  return *delay * factor;
 }
 
 level_upkeep::level_upkeep(parts node, const journal& saved, std::shared_ptr<job_thread> thread)

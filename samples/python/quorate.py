@@ -611,7 +611,9 @@ class Cluster(_Store):
             Default: QUORATE_IDENTITY. None ignores all credentials in the environment.
         token, token_file: A token to use instead of a certificate. Default: QUORATE_TOKEN_FILE.
         """
-        listed = ",".join(nodes) or os.environ.get("QUORATE_ENDPOINTS") or "127.0.0.1:8101"
+        listed = ",".join(nodes) or os.environ.get("QUORATE_ENDPOINTS", "127.0.0.1:8101")
+        if not listed:
+            raise ValueError("QUORATE_ENDPOINTS is empty; give it a value, or leave it out")
         self.nodes = listed.replace(",", " ").split() or [listed]
         self.patience, self.timeout = patience, timeout
         self.at = 0  # The index of the node to try first.

@@ -77,7 +77,7 @@ public:
     const auto name = "n" + std::to_string(n);
     return {
         .name = name,
-        .data_dir = directory / ("data/" + name),
+        .data_dir = directory / ("data-" + name),
         .handles = {.timeout = 60s},
         .on_log = [this, name](log_level, std::string_view line) { note(name + " " + std::string{line}); },
         .on_failure = [this, name](const std::string& why) { note(name + " on_failure: " + why); }};
@@ -147,7 +147,7 @@ TEST_CASE("three embedded nodes with TLS stop, restart, survive a failed disk an
   CHECK(p.call(1, Last{1}) == "3");
 
   REQUIRE(p.nodes[3]->wait_until_ready(60s));
-  REQUIRE(testing::break_writes_below(p.directory / "data/n3/journal") > 0);
+  REQUIRE(testing::break_writes_below(p.directory / "data-n3/journal") > 0);
   CHECK(p.call(1, Write{1, 4}) == "3");
   REQUIRE(p.awaits("n3 on_failure: the journal cannot be written"));
   CHECK(p.nodes[3]->fatal_error().has_value());
@@ -262,13 +262,13 @@ TEST_CASE(
   start();
   REQUIRE(p.call<Write, careless>(1, {1, 0}) == "50001");
 
-  REQUIRE(testing::break_reads_below(p.directory / "data/n1/state") > 0);
+  REQUIRE(testing::break_reads_below(p.directory / "data-n1/state") > 0);
   CHECK(p.call<Write, careless>(1, {5, 0}).starts_with("unknown_outcome"));
   REQUIRE(p.awaits("n1 on_failure: the state in "));
   start();
   CHECK(p.call<Last, careless>(1, {}) == "50005");
 
-  REQUIRE(testing::garble_reads_below(p.directory / "data/n1/state") > 0);
+  REQUIRE(testing::garble_reads_below(p.directory / "data-n1/state") > 0);
   CHECK(p.call<Write, careless>(1, {8, 0}).starts_with("unknown_outcome"));
   REQUIRE(p.awaits("all files of the state are intact"));
   REQUIRE(p.nodes[1]->wait_until_ready(60s));
@@ -310,7 +310,7 @@ TEST_CASE("nodes and clients stop whichever threads construct and destroy them")
 
   const idle_thread third{[&] { p.start(1); }};
   REQUIRE(p.nodes[1]->wait_until_ready(60s));
-  REQUIRE(testing::break_writes_below(p.directory / "data/n1/journal") > 0);
+  REQUIRE(testing::break_writes_below(p.directory / "data-n1/journal") > 0);
   CHECK(p.call(1, Write{1, 1}) != "0");
   CHECK(p.awaits("n1 on_failure: the journal cannot be written"));
 }
@@ -510,7 +510,7 @@ TEST_CASE("an embedded node refuses an unencrypted port, as node_runtime does") 
                 .key = p.directory / "key",
                 .clients = false};
   p.spec.nodes[0].http_host = "0.0.0.0";
-  CHECK_THROWS_WITH_AS(p.start(1), doctest::Contains("passwords would travel in the clear"),
+  CHECK_THROWS_WITH_AS(p.start(1), doctest::Contains("without cluster.tls for clients"),
                        std::invalid_argument);
 }
 
@@ -569,7 +569,7 @@ TEST_CASE("an invalid spec or option is an exception that names it, and creates 
                        doctest::Contains("no such file"), std::invalid_argument);
   CHECK_THROWS_AS(embedded_node(p.system, p.spec, p.options(1), journal_named("j"), journal_named("j")),
                   std::invalid_argument);
-  CHECK(!std::filesystem::exists(p.directory / "data"));
+  CHECK(!std::filesystem::exists(p.directory / "data-n1"));
 }
 
 TEST_CASE("a directory or port in use and a join that times out are exceptions that leave nothing behind") {

@@ -166,15 +166,24 @@ class Appends(Writes):
     slots = 1
     first = None  # The index of write 0. A cluster that begins with a snapshot has earlier entries.
 
+    def __init__(self, *arguments):
+        super().__init__(*arguments)
+        self.indices = {}
+
     def write(self, client, number):
         response = client.send("POST", "/append_log", {"key": "k", "value": number}, self.once(number))
+        index = response.json()["index"]
         if self.first is None:
-            self.first = response.json()["index"]
-        assert response.json()["index"] == self.first + number, response.body
+            self.first = index
+        # A write follows the one before it, unless a restore or a recovery has made the indices jump.
+        step = index - self.indices.get(number - 1, index - 1)
+        assert step == 1 or step >= 10**9, response.body
+        self.indices[number] = index
 
     def read(self, client):
-        count = 0
-        while entries := client.send("GET", f"/log?from={self.first + count}&limit=1000").json()["entries"]:
+        count, page = 0, {"next": self.first}
+        while (page := client.send("GET", f"/log?from={page['next']}&limit=1000").json())["entries"]:
+            entries = page["entries"]
             assert [entry["value"] for entry in entries] == list(range(count, count + len(entries)))
             count += len(entries)
         return {0: count}

@@ -312,7 +312,9 @@ TEST_CASE("a majority of the disks is lost: one goes on by force with the whole 
   auto seen = later.stop();
   CHECK(seen.count(append_fate::acknowledged) > 0);
   all.add(std::move(seen));
-  REQUIRE(violations(all, settled_logs(cluster, {1, 3})) == "");
+  auto recovered = settled_logs(cluster, {1, 3});
+  CHECK(close_jump(all, recovered) >= 1'000'000'000);
+  REQUIRE(violations(all, recovered) == "");
   REQUIRE(cluster.stop(1));
   REQUIRE(cluster.stop(3));
   REQUIRE(cluster.trouble() == "");

@@ -149,7 +149,7 @@ TEST_CASE("a file goes in and comes out to the bit, and what a request may not b
       {"POST", "/kv/%00%2F..%ff/increment", R"({"by":1})", 400, "invalid_command"},
       {"POST", "/kv/n/increment", R"({"by":1.5})", 400, "wrong_field"},
       {"POST", "/txn", "[]", 400, "wrong_field"},
-      {"POST", "/txn", R"({"success":[{"put":{"key":"a"}},{"delete":{"prefix":""}}]})", 400,
+      {"POST", "/txn", R"({"success":[{"put":{"key":"a"}},{"delete":{"all":true}}]})", 400,
        "invalid_command"},
       {"POST", "/txn", R"({"success":[{"boil":{}}]})", 400, "unknown_field"},
       {"POST", "/leases", R"({"ttl_ms":0})", 400, "wrong_field"},

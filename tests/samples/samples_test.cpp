@@ -311,7 +311,7 @@ TEST_CASE("lease list prints one row per lease") {
   CHECK(lease({"list"}) == "");
   std::map<std::string, std::uint64_t> granted;
   for (const auto ttl_ms : {600'000U, 700'000U, 800'000U})
-    granted[std::to_string(std::stoull(lease({"grant", std::to_string(ttl_ms)})))] = ttl_ms;
+    granted[std::to_string(std::stoull(lease({"grant", std::to_string(ttl_ms) + "ms"})))] = ttl_ms;
   REQUIRE(granted.size() == 3);
 
   std::istringstream table{lease({"list"})};

@@ -289,7 +289,7 @@ class Bucket(BackupCase):
         def stalled_backup() -> subprocess.Popen:
             arrived = proxy.stall(lambda exchange: "partNumber=2" in exchange.path)
             self.stored.clear()
-            process = self.start_backup("create", self.target)
+            process = self.start_backup("create", self.target, "--unencrypted")
             self.assertTrue(arrived.wait(TIMEOUT_SECONDS))
             # The file appears in the server's directory before its upload has ended.
             wait_until("the other file", lambda: "cluster.snapshot" in self.stored

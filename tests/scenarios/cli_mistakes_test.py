@@ -32,9 +32,13 @@ class Mistakes(CommandLine, unittest.TestCase):
         self.run_cli("put", "b", "1", code=1, QUORATE_IDENTITY="certs/ann")
         for option in "--identity", "--token-file":
             self.run_cli(option, "", "put", "b", "1", code=2)
-        for variable in "QUORATE_IDENTITY", "QUORATE_TOKEN_FILE":
+        for variable in "QUORATE_IDENTITY", "QUORATE_TOKEN_FILE", "QUORATE_ENDPOINTS":
             self.fails(2, "empty", "put", "b", "1", **{variable: ""})
         self.run_cli("get", "b", code=3)
+
+    def test_an_empty_prefix_grants_nothing(self):
+        role = {"grants": [{"verbs": ["write"], "prefix": ""}]}
+        self.assertEqual(self.node.request("PUT", "/access/roles/tenant", role).status, 400)
 
     def test_a_misspelt_keyspace_is_not_a_missing_key(self):
         self.run_cli("--keyspace=mispelt", "get", "a", code=1)

@@ -70,6 +70,13 @@ class ClientState(unittest.TestCase):
         refusal = foreign.request("PUT", "/kv/a", "2", {"X-Quorate-Cluster": "demo/1234"})
         self.assertEqual((refusal.status, refusal.json()["error"]), (421, "wrong_cluster"))
 
+    def test_doctor_reports_a_node_of_another_cluster_without_waiting_for_it(self):
+        self.open()
+        [foreign] = self.enterContext(Cluster(1, tls=False)).start()
+        result = self.cluster.cli("--timeout=10m", f"--endpoints={self.node.address},{foreign.address}", "doctor")
+        self.assertRegex(result.stdout, b"histories|another cluster")
+        self.assertNotIn(b"unreachable", result.stdout)
+
     def test_a_scan_reads_each_shard_at_one_moment(self):
         self.open()
         create_keyspace(self.node, "data")
@@ -95,6 +102,8 @@ class ClientState(unittest.TestCase):
         lost = [self.node.ok("POST", "/append_log", {"key": "a", "value": "lost"}).json()["index"]
                 for _ in range(3)]
         self.node.wipe().start("--restore=saved").wait_until_ready()
+        self.assertEqual(self.node.ok("GET", "/log?from=0").json()["next"], 1)
+        self.assertEqual(self.node.request("GET", f"/log?from={lost[-1] + 1}").status, 410)
         for _ in range(5):
             self.node.ok("POST", "/append_log", {"key": "a", "value": "new"})
         self.assertEqual(self.node.request("GET", f"/log?from={lost[-1] + 1}").status, 410)
@@ -105,7 +114,7 @@ class ClientState(unittest.TestCase):
         self.open()
         etcd = self.enterContext(Gateway(self.node))
         held = etcd("lock/lock", name=b"job", lease=etcd("lease/grant", TTL=600)["ID"])
-        self.assertNotEqual(self.cluster.cli("lock", "--wait=1s", "job", "true").returncode, 0)
+        self.assertIn(b"holds it", self.cluster.cli("lock", "--wait=1s", "job", "--", "true").stderr)
         etcd("lock/unlock", key=held["key"])
         holder = self.cluster.spawn("holder", QUORATE, "lock", "job", "--", "sleep", "600",
                                     **self.cluster.client_environment())

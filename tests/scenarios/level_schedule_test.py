@@ -29,7 +29,7 @@ class LevelSchedule(unittest.TestCase):
 
     def test_the_longest_delay_counts_and_one_node_can_hold_the_level(self):
         with ArchivedCluster(BUILD, "41772bc/level-7-killed") as cluster:
-            self.start(cluster, *[""] * len(cluster.members))
+            self.start(cluster, "1d", *[""] * (len(cluster.members) - 1))
             cluster.wait_until("the schedule", lambda: state_of(cluster)["level"] == 9
                                and state_of(cluster).get("next_level", {}).get("in_s", 0) > 86_000)
             self.assertIn("feature level", json.dumps(json.loads(doctor(cluster))))

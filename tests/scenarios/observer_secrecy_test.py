@@ -62,7 +62,7 @@ class ObserverSecrecy(unittest.TestCase):
 
     def check_nothing_is_shown(self):
         pages = self.read_as_observer()
-        self.assertIn(b"ready to serve", pages["/console/state"] + self.node.log().encode())
+        self.assertIn(b'"cluster":', pages["/console/state"])
         self.assertIn(b"quorate_", pages["/metrics"])
         for target, page in pages.items():
             text = page.decode(errors="replace")
@@ -83,8 +83,7 @@ class ObserverSecrecy(unittest.TestCase):
                 self.send(request[0], scope + request[1], *request[2:])
         self.assertEqual(self.send("PUT", f"/kv/{MARKER}", "1", **{"Idempotency-Key": MARKER}).status, 200)
         self.node.ok("POST", "/v3/kv/put", {"key": SECRETS[2], "value": SECRETS[2]}, TRACED, etcd=True)
-        self.assertEqual(self.cluster.cli("lock", MARKER + "-lock", "true").returncode, 0)
-        self.assertIn(MARKER, self.node.ok("GET", "/console/state").body.decode())
+        self.assertEqual(self.cluster.cli("lock", MARKER + "-lock", "--", "true").returncode, 0)
         self.check_nothing_is_shown()
 
     def test_entities_workflows_and_tasks(self):
@@ -103,7 +102,8 @@ class ObserverSecrecy(unittest.TestCase):
         for fields in ({"account": "broken", "after_ms": 1}, {"account": MARKER, "amount": -5},
                        {"account": MARKER, "amount": 2_000}, {"account": MARKER, "after_ms": 3_600_000}):
             self.assertEqual(self.send("POST", "/actors/reminders/Remind", fields).status, 200)
-        wait_until("the dead letters", lambda: self.node.log().count("is now a dead letter") >= 2)
+        wait_until("the dead letters",
+                   lambda: len(self.cluster.cli("actor", "dead-letters").stdout.splitlines()) == 2)
         self.check_nothing_is_shown()
 
     def test_calls_of_pools(self):

@@ -43,6 +43,8 @@ class Revocation(CommandLine, unittest.TestCase):
         child = self.new_token("admin", old)
         new = self.json("token", "rotate", str(old["number"]))
         self.assertEqual([self.status_with(one) for one in (old, child, new)], [401, 200, 200])
+        brief = self.json("token", "create", "--expires-in=1h")
+        self.assertLessEqual(self.json("token", "rotate", str(brief["number"]))["expires_in_s"], 3600)
 
     def test_a_grant_beside_a_revocation_does_not_undo_it(self):
         self.run_cli("user", "add", "ann")
@@ -75,7 +77,7 @@ class Revocation(CommandLine, unittest.TestCase):
         bearer = {"Authorization": "Bearer " + self.new_token("ann")["token"]}
         self.node.ok("POST", "/kv/count/increment", None, once | bearer, identity=None)
         self.assertEqual(self.node.ok("GET", "/kv/count").body, b"2")
-        self.assertEqual(self.node.request("DELETE", f"/leases/{lease}", None, bearer, None).status, 403)
+        self.assertEqual(self.node.request("DELETE", f"/leases/{lease}", None, bearer, None).status, 404)
 
     def test_all_credentials_of_a_user_can_be_revoked_at_once(self):
         self.run_cli("user", "add", "ann", "--role=reader")
@@ -108,6 +110,7 @@ class Revocation(CommandLine, unittest.TestCase):
 
     def test_sync_sets_the_roles_of_its_users_and_disables_those_that_are_gone(self):
         self.run_cli("user", "add", "manual", "--role=writer")
+        self.run_cli("user", "sync", "ann=writer", "bob=reader", code=2)
         self.run_cli("user", "sync", "managed", "ann=writer,observer", "bob=reader")
         self.assertEqual(self.json("user", "sync", "managed", "ann=reader")["disabled"], ["bob"])
         self.assertEqual([self.roles_of(name) for name in ("ann", "bob", "manual")],

@@ -30,6 +30,7 @@ class SecureStart(unittest.TestCase):
             self.assertEqual(node.ok("GET", "/kv/a").body, b"1")
             wait_until("the mode", lambda: node.ok("GET", "/access/mode").json()["mode"] == "users")
             self.assertEqual(node.request("PUT", "/access/mode", {"mode": "open"}).status, 400)
+            wait_until("the advice", lambda: "turning access control on" in node.log())
 
     def test_a_plain_node_does_not_listen_beyond_loopback(self):
         with Cluster(1, tls=False) as cluster:

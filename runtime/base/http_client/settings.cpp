@@ -29,8 +29,8 @@ std::string environment(const char* name) {
   return value == nullptr ? "" : value;
 }
 
-/// A variable that was set from an unset one must not fall back to another credential.
-std::string credential_variable(const char* name) {
+/// A variable that was set from an unset one must not fall back to another credential or cluster.
+std::string nonempty_variable(const char* name) {
   const auto* value = std::getenv(name);
   if (value != nullptr && *value == '\0')
     throw std::invalid_argument{std::string{name} + " is set, but empty; give it a value, or unset it"};
@@ -206,7 +206,7 @@ credentials read_identity(const std::string& identity) {
 }
 
 std::string chosen_endpoints(const choices& chosen, const std::string& fallback) {
-  const auto list = chosen.endpoints.empty() ? environment("QUORATE_ENDPOINTS") : chosen.endpoints;
+  const auto list = chosen.endpoints.empty() ? nonempty_variable("QUORATE_ENDPOINTS") : chosen.endpoints;
   return list.empty() ? fallback : list;
 }
 
@@ -215,12 +215,12 @@ credentials chosen_credentials(const choices& chosen) {
   auto identity = chosen.identity;
   auto token_file = chosen.token_file;
   if (config.empty() && identity.empty())
-    identity = credential_variable("QUORATE_IDENTITY");
+    identity = nonempty_variable("QUORATE_IDENTITY");
   // The shell's other variables must not turn a program with an identity into another user.
   if (identity.empty() && config.empty())
-    config = credential_variable("QUORATE_CURL_CONF");
+    config = nonempty_variable("QUORATE_CURL_CONF");
   if (identity.empty() && token_file.empty())
-    token_file = credential_variable("QUORATE_TOKEN_FILE");
+    token_file = nonempty_variable("QUORATE_TOKEN_FILE");
   // The container image sets it for its own node.
   if (const auto own = environment("QUORATE_DEFAULT_IDENTITY");
       identity.empty() && config.empty() && token_file.empty() && chosen.endpoints.empty() &&

@@ -305,6 +305,11 @@ http_traffic http_loop::traffic(bool sample) {
   return out;
 }
 
+bool http_loop::chains_writes() {
+  chains_writes_ = chains_writes_ || backend_.data->level() >= chained_writes_level;
+  return chains_writes_;
+}
+
 void http_loop::tick() {
   const auto shortest = std::min({options_.idle_timeout, options_.request_timeout, options_.write_timeout,
                                   options_.linger_timeout, options_.drain_timeout, options_.unread_timeout});
@@ -317,7 +322,6 @@ void http_loop::tick() {
     date_.refresh();
     const auto now = http_connection::clock::now();
     note_lag(now);
-    chains_writes_ = chains_writes_ || backend_.data->level() >= chained_writes_level;
     // A copy: connections that are closed leave the set.
     for (const auto& connection : std::vector(connections_.begin(), connections_.end()))
       if (!connection->closed())

@@ -119,7 +119,7 @@ public:
   void count_sent(std::size_t bytes) { sent_bytes_ += bytes; }
   /// For the writes of one connection that are to be executed in order: see client_request.
   /// Whether the cluster had `chained_writes_level` when it was last looked at.
-  [[nodiscard]] bool chains_writes() const { return chains_writes_; }
+  [[nodiscard]] bool chains_writes();
   [[nodiscard]] std::uint64_t new_line() { return request_token(options_.edge, ++last_line_).value + 1; }
   void count_request() { requests_.fetch_add(1, std::memory_order_relaxed); }
   /// The Date of an answer that is sent now.

@@ -180,6 +180,27 @@ std::chrono::nanoseconds append_history::longest_gap() const {
   return longest;
 }
 
+std::uint64_t close_jump(append_history& history, final_logs& logs) {
+  std::uint64_t place = 0;
+  const auto& log = logs.begin()->second;
+  while (place < log.size() && log[place].index == place)
+    ++place;
+  const auto jump = place < log.size() ? log[place].index - place : 0;
+  const auto renumber = [&](std::uint64_t& index) { index -= index >= place + jump ? jump : 0; };
+  for (auto& [node, entries] : logs)
+    for (auto& entry : entries)
+      renumber(entry.index);
+  for (auto& append : history.appends)
+    renumber(append.index);
+  for (auto& read : history.reads) {
+    for (auto* index : {&read.from, &read.page.next, &read.page.end})
+      renumber(*index);
+    for (auto& entry : read.page.entries)
+      renumber(entry.index);
+  }
+  return jump;
+}
+
 std::string violations(const append_history& history, const final_logs& logs) {
   finding odd{"an answer that nobody should get"};
   for (const auto& line : history.odd)

@@ -53,6 +53,9 @@ struct append_history {
 /// The logs of the nodes after everything has healed, by the node's number.
 using final_logs = std::map<std::size_t, std::vector<log_entry>>;
 
+/// Renumbers the entries after the one jump that a forced recovery has left. Returns the size of the jump, or 0.
+[[nodiscard]] std::uint64_t close_jump(append_history& history, final_logs& logs);
+
 /// All that is wrong, one line each (the first few of each kind); empty where nothing is:
 /// - the logs are equal, and have no gaps;
 /// - what is acknowledged stands at its index with its key and value;

@@ -20,7 +20,7 @@ wire::Epoch with_observer(std::uint32_t id) {
 
 }  // namespace
 
-TEST_CASE("a list of addresses that has stayed on the command line is no request to follow a recovery") {
+TEST_CASE("a --join that has stayed on the command line is no request to follow a recovery") {
   peer_report recovered{"n1", "a:1", true, peer_report::finding::running};
   recovered.lineage.set_recoveries(1);
   recovered.lineage.set_id(7);
@@ -32,7 +32,8 @@ TEST_CASE("a list of addresses that has stayed on the command line is no request
         .name = "n3", .disk = disk_id{3}, .phase = wire::Hello::FOUNDED, .join_is_spent = is_spent};
     return decide_start({.join = join}, self, {&recovered, 1}).what == start_decision::action::adopt_history;
   };
-  CHECK(follows("a:1", true));
+  CHECK(follows("a:1", false));
+  CHECK_FALSE(follows("a:1", true));
   CHECK(follows("a:1,b:1", false));
   CHECK_FALSE(follows("a:1,b:1", true));
 }

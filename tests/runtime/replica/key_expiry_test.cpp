@@ -71,7 +71,7 @@ bool forgets_a_key_early(std::uint64_t seed, bool has_mutant) {
   std::array<key_expiry_pace, 3> members;
   std::vector<key_expiry::step> in_flight;
   std::map<std::string, std::uint64_t> needed_until_ms;
-  for (int round = 0; round < 1'500; ++round) {
+  for (int round = 0; round < 3'000; ++round) {
     g.now_ms += random.below(5 * minute_ms);
     if (round < 500 && random.chance(30)) {
       const auto is_automatic = random.chance(50);

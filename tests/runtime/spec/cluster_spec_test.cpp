@@ -35,7 +35,7 @@ const std::vector<mistake> mistakes = {
     {"protocol", "limits { memory = 5 }\n protocol",
      "3:12: cluster.limits.memory: unknown key; valid keys: link-bytes, requests-in-flight, connections, log-entries, log-bytes, disk-reserve, streams, move-bytes, store-memory"},
     {"protocol", "raft { x = 5 }\n protocol",
-     "3:3: cluster.raft: unknown key; valid keys: name, protocol, balancer, sync, machine, nodes, keyspaces, pools, replace_after, replace_empty, program-id, program-settings, confirm-results, timeouts, tls, access, insecure, allowed-origins, audit, observe, etcd, limits"},
+     "3:3: cluster.raft: unknown key; valid keys: name, protocol, balancer, sync, machine, nodes, keyspaces, pools, replace_after, replace_empty, program-id, program-settings, confirm-results, timeouts, tls, access, insecure, security, allowed-origins, allowed-hosts, audit, observe, etcd, limits"},
     {"port = 7101", "prot = 7101",
      "5:40: cluster.nodes[0].prot: unknown key; did you mean port?"},
     {"port = 7101", "port = 7101, rack = 1",
@@ -43,7 +43,7 @@ const std::vector<mistake> mistakes = {
     {"port = 7101", "port = { a = 1 }",
      "5:40: cluster.nodes[0].port: must be a whole number, not a dictionary"},
     {"protocol", "caf { scheduler { max-threads = 1 } }\n protocol",
-     "3:3: cluster.caf: unknown key; valid keys: name, protocol, balancer, sync, machine, nodes, keyspaces, pools, replace_after, replace_empty, program-id, program-settings, confirm-results, timeouts, tls, access, insecure, allowed-origins, audit, observe, etcd, limits"},
+     "3:3: cluster.caf: unknown key; valid keys: name, protocol, balancer, sync, machine, nodes, keyspaces, pools, replace_after, replace_empty, program-id, program-settings, confirm-results, timeouts, tls, access, insecure, security, allowed-origins, allowed-hosts, audit, observe, etcd, limits"},
     {"protocol", R"(tls { ca = "ca.pem", key = "n1.key" }
  protocol)", "3:3: cluster.tls.certificate: missing; ca, certificate and key must be set together"},
     {R"(protocol = "paxos")", "protocol = \"paxos\"\n  name = \"other\"",

@@ -157,8 +157,8 @@ problem read_grant(const json& value, bool several_services, access::Grant& out)
         found = must_be(name, R"(the name of a keyspace, or "*"; omit it for the data outside keyspaces)");
       out.set_keyspace(text);
     } else if (name == "prefix" || name == "from" || name == "to" || name == "key") {
-      if (!v.is_string() || (name != "prefix" && text.empty()))
-        found = must_be(name, "a string (only a prefix may be empty)");
+      if (text.empty())
+        found = must_be(name, "a string that is not empty; a grant without it covers all keys");
       else if (name == "prefix")
         out.set_from(text), out.set_to(end_of_prefix(text));
       else if (name == "key")
@@ -383,8 +383,12 @@ page_result token_page(const page_request& asked, const edge_backend& node, cons
     token.set_certificate(std::string{asked.fields.certificate_id});
   // The default lifetime shrinks to what the caller may have; an explicit one that is longer is rejected.
   const auto rules = seconds ? nullptr : node.data->access()->rules();
-  const auto limit = rules ? rules->token_expiry_limit(asked.who) : std::nullopt;
-  return token_request(issue_token(std::move(token), seconds.value_or(30 * day_seconds),
+  auto limit = rules ? rules->token_expiry_limit(asked.who) : std::nullopt;
+  // A rotation extends nothing unasked.
+  const auto keeps_expiry = replaced != nullptr && !seconds;
+  if (keeps_expiry)
+    limit = std::min(limit.value_or(UINT64_MAX), replaced->expires_ms());
+  return token_request(issue_token(std::move(token), seconds.value_or(keeps_expiry ? token_seconds_max : 30 * day_seconds),
                                    limit.value_or(UINT64_MAX), false, calendar_of(node),
                                    replaced != nullptr ? replaced->number() : 0));
 }

@@ -218,8 +218,8 @@ TEST_CASE("HEAD is answered as GET is, without the body, and OPTIONS with what i
        std::map<std::string, std::string>{{"/append_log", "POST, OPTIONS"},
                                           {"/log?limit=1", "GET, HEAD, OPTIONS"},
                                           {"/balancer", "PUT, OPTIONS"},
-                                          {"*", "GET, HEAD, POST, PUT, DELETE, OPTIONS"},
-                                          {"http://n:1", "GET, HEAD, POST, PUT, DELETE, OPTIONS"}}) {
+                                          {"*", "GET, HEAD, POST, PUT, PATCH, DELETE, OPTIONS"},
+                                          {"http://n:1", "GET, HEAD, POST, PUT, PATCH, DELETE, OPTIONS"}}) {
     const auto target = path;
     CAPTURE(target);
     REQUIRE(client.send("OPTIONS " + target + " HTTP/1.1\r\nHost: n\r\n\r\n"));

@@ -44,8 +44,10 @@ TEST_CASE("beyond the requests that may be in flight, a client is told to come b
   options.requests_in_flight_max = 5;
   served_gateway node{options, false};
   auto first = node.client();
+  std::string pipeline;
   for (int i = 0; i < 5; ++i)
-    REQUIRE(first.send(page_client::post_text("/append_log", append_text)));
+    pipeline += page_client::post_text("/append_log", append_text);
+  REQUIRE(first.send(pipeline));
   const auto requests = node.await(5);
   auto second = node.client();
   for (int i = 0; i < 2; ++i) {

@@ -121,8 +121,8 @@ TEST_CASE("HEAD asks for what GET asks for, and OPTIONS for what is allowed") {
     CHECK(text(answer.allow) == "GET, HEAD, OPTIONS");
     CHECK(answer.body.empty());
   }
-  CHECK(text(refusal("OPTIONS", "*").allow) == "GET, HEAD, POST, PUT, DELETE, OPTIONS");
-  CHECK(text(refusal("OPTIONS", "HTTP://n1:80").allow) == "GET, HEAD, POST, PUT, DELETE, OPTIONS");
+  CHECK(text(refusal("OPTIONS", "*").allow) == "GET, HEAD, POST, PUT, PATCH, DELETE, OPTIONS");
+  CHECK(text(refusal("OPTIONS", "HTTP://n1:80").allow) == "GET, HEAD, POST, PUT, PATCH, DELETE, OPTIONS");
   CHECK(refusal("OPTIONS", "/nowhere").status == 404);
 }
 

@@ -63,6 +63,7 @@ public:
   }
 
 private:
+  [[nodiscard]] std::uint32_t level() const override { return chained_writes_level; }
   static http_options named(http_options options) {
     options.node = "n2";
     options.pages = http_pages();

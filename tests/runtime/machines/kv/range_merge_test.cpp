@@ -20,7 +20,10 @@ namespace {
 using namespace kvs;
 
 struct shard {
-  explicit shard(std::uint32_t shards) { machine.run_in_shard(shards); }
+  shard(std::size_t number, std::uint32_t shards) {
+    machine.run_in_shard(shards);
+    machine.set_shard("keyspace", static_cast<std::uint32_t>(number));
+  }
 
   machine_answer execute(const msg::Command& command) {
     const auto body = command.SerializeAsString();
@@ -79,7 +82,7 @@ msg::RangeAnswer read_merged(const std::deque<shard>& shards, const msg::Range& 
 struct wide_keyspace {
   wide_keyspace() {
     for (int i = 0; i < 1'024; ++i)
-      shards.emplace_back(1'024);
+      shards.emplace_back(shards.size(), 1'024);
     for (std::size_t i = 0; i < 100; ++i)
       shards[i].execute(put_of("k" + std::to_string(100 + i), value));
     key_range{}.name(whole);
@@ -101,7 +104,7 @@ TEST_CASE("the pages of a merged scan hold each key once and in order, whatever 
     const auto count = static_cast<std::uint32_t>(1 + random.below(12));
     std::deque<shard> shards;
     for (std::uint32_t i = 0; i < count; ++i)
-      shards.emplace_back(count);
+      shards.emplace_back(shards.size(), count);
     std::map<std::string, std::string> expected;
     for (auto left = random.below(60); left > 0; --left) {
       const auto key = std::string(1, static_cast<char>(random.below(256))) + std::to_string(left);
@@ -151,10 +154,10 @@ TEST_CASE("the shards of a merged scan send only the large values that the page 
   REQUIRE(run_round(scan, k.shards, k.bytes_max) == merged_scan::step::again);
   auto first = 100;
   SUBCASE("nothing changes between the rounds") {}
-  SUBCASE("the page's keys are deleted between the rounds") {
+  SUBCASE("the page's keys are deleted between the rounds, which the scan's moment hides") {
     for (std::size_t i = 0; i < 3; ++i) {
       msg::Command erase;
-      erase.mutable_delete_range()->set_key("k" + std::to_string(first++));
+      erase.mutable_delete_range()->set_key("k" + std::to_string(100 + i));
       k.shards[i].execute(erase);
     }
   }
@@ -180,7 +183,7 @@ TEST_CASE("a shard lists several keys although their values exceed its share") {
 }
 
 TEST_CASE("a shard has no leases below feature level 8, and keeps its share of the history") {
-  shard one{10};
+  shard one{0, 10};
   std::vector<msg::Command> commands(5);
   commands[0].mutable_grant()->set_ttl(60);
   commands[1].mutable_revoke()->set_id(1);

@@ -52,8 +52,9 @@ TEST_CASE("a range has the keys that it names and no others, whatever bytes they
       kvs::msg::Txn txn;
       const auto body = R"({"success":[{"delete":{"from_base64":")" + pages::base64(from) + "\"" +
                         (end ? R"(,"to_base64":")" + pages::base64(to) + "\"" : "") + "}}]}";
-      REQUIRE(!pages::read_txn_body(body, txn));
-      CHECK(covered(txn.success(0).delete_range()) == wanted("", from, end));
+      const auto is_refused = pages::read_txn_body(body, txn).has_value();
+      REQUIRE(is_refused == (from.empty() && to.empty()));
+      CHECK((is_refused || covered(txn.success(0).delete_range()) == wanted("", from, end)));
     }
   for (const auto& prefix : ends) {
     CAPTURE(percent(prefix));
@@ -62,8 +63,8 @@ TEST_CASE("a range has the keys that it names and no others, whatever bytes they
         q.ParseFromString(std::string{accepted("GET", "/kv?prefix=" + percent(prefix)).request.body.view()}));
     CHECK(covered(q.range()) == wanted(prefix, "", nullptr));
     kvs::msg::Txn txn;
-    REQUIRE(!pages::read_txn_body(
-        R"({"success":[{"delete":{"prefix_base64":")" + pages::base64(prefix) + "\"}}]}", txn));
+    const auto range = prefix.empty() ? R"("all":true)" : R"("prefix_base64":")" + pages::base64(prefix) + "\"";
+    REQUIRE(!pages::read_txn_body(R"({"success":[{"delete":{)" + range + "}}]}", txn));
     CHECK(covered(txn.success(0).delete_range()) == wanted(prefix, "", nullptr));
   }
 }
