@@ -49,7 +49,8 @@ def call_frames(stream: int, path: str, body: bytes, last: bool) -> bytes:
 
 
 def post(path: str, body: bytes, length: int | None = None) -> bytes:
-    return f"POST {path} HTTP/1.1\r\nHost: localhost\r\nContent-Length: {length or len(body)}\r\n\r\n".encode() + body
+    head = f"POST {path} HTTP/1.1\r\nHost: localhost\r\nContent-Length: {length or len(body)}\r\n\r\n"
+    return head.encode() + body
 
 
 class Floods:

@@ -43,8 +43,8 @@ class Server:
 
     def pipeline(self, requests: Iterable[tuple[str, str]]) -> None:
         """Sends pairs of a request line and a body on one connection. All must succeed."""
-        texts = [f"{line}?timeout_ms=60000 HTTP/1.1\r\nHost: localhost\r\nContent-Length: {len(body)}\r\n\r\n{body}"
-                 for line, body in requests]
+        texts = [f"{line}?timeout_ms=60000 HTTP/1.1\r\nHost: localhost\r\n"
+                 f"Content-Length: {len(body)}\r\n\r\n{body}" for line, body in requests]
         with self.connect() as connection, connection.makefile("rb") as responses:
             for first in range(0, len(texts), PIPELINED):
                 group = texts[first:first + PIPELINED]

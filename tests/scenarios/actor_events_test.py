@@ -120,8 +120,8 @@ class EventRoutesTest(unittest.TestCase):
 
     def test_the_limit_of_bytes_takes_units(self):
         for size, count in ("50MB", 50_000_000), ("1.5 GiB", 3 << 29), ("4096", 4096), ("0", 1 << 30):
-            self.assertEqual(self.actor_cli("retention", "--outside-keyspaces", "--max-bytes=" + size)["max_bytes"],
-                             count)
+            retention = self.actor_cli("retention", "--outside-keyspaces", "--max-bytes=" + size)
+            self.assertEqual(retention["max_bytes"], count)
         for wrong in "50M", "-1MB", "5s", "99999999TiB":
             result = self.cluster.cli("actor", "retention", "--max-bytes=" + wrong)
             self.assertIn(b"is not a size", result.stderr)

@@ -16,7 +16,8 @@ class Mistakes(CommandLine, unittest.TestCase):
         self.run_cli("put", "a", "1")
         self.fails(2, "--all", "del", "--prefix", "")
         for selection in {"prefix": ""}, {"from": ""}:
-            self.assertEqual(self.node.request("POST", "/txn", {"success": [{"delete": selection}]}).status, 400)
+            response = self.node.request("POST", "/txn", {"success": [{"delete": selection}]})
+            self.assertEqual(response.status, 400)
         self.assertEqual(self.run_cli("get", "a").stdout.strip(), b"1")
         self.run_cli("del", "--all")
         self.run_cli("get", "a", code=3)

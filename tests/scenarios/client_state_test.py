@@ -73,7 +73,8 @@ class ClientState(unittest.TestCase):
     def test_doctor_reports_a_node_of_another_cluster_without_waiting_for_it(self):
         self.open()
         [foreign] = self.enterContext(Cluster(1, tls=False)).start()
-        result = self.cluster.cli("--timeout=10m", f"--endpoints={self.node.address},{foreign.address}", "doctor")
+        both = f"--endpoints={self.node.address},{foreign.address}"
+        result = self.cluster.cli("--timeout=10m", both, "doctor")
         self.assertRegex(result.stdout, b"histories|another cluster")
         self.assertNotIn(b"unreachable", result.stdout)
 

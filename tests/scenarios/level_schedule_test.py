@@ -16,8 +16,8 @@ def state_of(cluster):
 
 
 def doctor(cluster):
-    return subprocess.run([cluster.cli, f"--endpoints=http://{cluster.http_address('n1')}", "doctor", "--json"],
-                          capture_output=True, text=True).stdout
+    endpoint = f"--endpoints=http://{cluster.http_address('n1')}"
+    return subprocess.run([cluster.cli, endpoint, "doctor", "--json"], capture_output=True, text=True).stdout
 
 
 class LevelSchedule(unittest.TestCase):
@@ -39,5 +39,6 @@ class LevelSchedule(unittest.TestCase):
             self.assertEqual(state_of(cluster)["level"], 9)
 
             self.start(cluster, *["1s"] * len(cluster.members))
-            cluster.wait_until("the level", lambda: state_of(cluster)["level"] == newest_level(cluster.program))
+            newest = newest_level(cluster.program)
+            cluster.wait_until("the level", lambda: state_of(cluster)["level"] == newest)
             cluster.wait_until("the end of the schedule", lambda: "next_level" not in state_of(cluster))

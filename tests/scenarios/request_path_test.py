@@ -65,8 +65,9 @@ class RequestPathTest(unittest.TestCase):
             connection = self.connect(identity)
             connection.connect()
             connection.sock.sendall((
-                f"POST /txn?ordered=true HTTP/1.1\r\nHost: localhost\r\n{fields}Content-Length: {len(body)}\r\n\r\n"
-                f"{body}PUT /kv/after?ordered=true HTTP/1.1\r\nHost: localhost\r\n{fields}Content-Length: 0\r\n"
+                f"POST /txn?ordered=true HTTP/1.1\r\nHost: localhost\r\n{fields}"
+                f"Content-Length: {len(body)}\r\n\r\n{body}"
+                f"PUT /kv/after?ordered=true HTTP/1.1\r\nHost: localhost\r\n{fields}Content-Length: 0\r\n"
                 "Connection: close\r\n\r\n").encode())
             with connection.sock.makefile("rb") as responses:
                 self.assertEqual(responses.read().count(b"HTTP/1.1 200"), 2)

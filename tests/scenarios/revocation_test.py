@@ -71,7 +71,7 @@ class Revocation(CommandLine, unittest.TestCase):
         once = {"Idempotency-Key": "first"}
         self.node.ok("POST", "/kv/count/increment", None, once, identity="ann")
         self.run_cli("user", "remove", "ann")
-        self.node.ok("PUT", "/access/roles/counter", {"grants": [{"verbs": ["read", "write"], "prefix": "c"}]})
+        self.run_cli("role", "add", "counter", "--verbs=read,write", "--prefix=c")
         self.run_cli("user", "add", "ann", "--role=counter")
         self.assertEqual(self.node.request("GET", "/kv/count", identity="ann").status, 403)
         bearer = {"Authorization": "Bearer " + self.new_token("ann")["token"]}
@@ -93,7 +93,8 @@ class Revocation(CommandLine, unittest.TestCase):
         self.run_cli("user", "add", "ann", "--role=reader")
         self.cluster.run_cert("user", "demo", "ann")
         self.cluster.run_cert("revoke", "ann")
-        wait_until("the refusal", lambda: self.cluster.cli("--identity=certs/ann", "get", "a").returncode == 1)
+        wait_until("the refusal",
+                   lambda: self.cluster.cli("--identity=certs/ann", "get", "a").returncode == 1)
         self.cluster.run_cert("revoke", "n1")
         self.fails(1, "revoked", "put", "key", "secret")
 
@@ -104,7 +105,8 @@ class Revocation(CommandLine, unittest.TestCase):
             name = f"user{round_number}"
             self.node.ok("PUT", "/access/users/" + name, {"roles": ["reader"]})
             token = self.new_token(name)
-            wait_until("access", lambda token=token: self.status_with(token, "/keyspaces/data/kv", other) == 200)
+            wait_until("access",
+                       lambda token=token: self.status_with(token, "/keyspaces/data/kv", other) == 200)
             self.node.ok("PATCH", "/access/users/" + name, {"remove_roles": ["reader"]})
             self.assertEqual(self.status_with(token, "/keyspaces/data/kv", other), 403)
 

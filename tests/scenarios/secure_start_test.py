@@ -26,7 +26,8 @@ class SecureStart(unittest.TestCase):
             node.start().wait_until_ready()
             for method, path in ("GET", "/kv/a"), ("PUT", "/kv/a"), ("GET", "/snapshot"):
                 self.assertEqual(node.request(method, path, identity=None).status, 401)
-            self.assertEqual(node.request("POST", "/v3/kv/range", {"key": "YQ=="}, None, None, True).status, 400)
+            through_etcd = node.request("POST", "/v3/kv/range", {"key": "YQ=="}, identity=None, etcd=True)
+            self.assertEqual(through_etcd.status, 400)
             self.assertEqual(node.ok("GET", "/kv/a").body, b"1")
             wait_until("the mode", lambda: node.ok("GET", "/access/mode").json()["mode"] == "users")
             self.assertEqual(node.request("PUT", "/access/mode", {"mode": "open"}).status, 400)
