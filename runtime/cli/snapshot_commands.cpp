@@ -86,11 +86,19 @@ int run_snapshot_save(const invocation& args) {
   from.cancel_on(file.interrupt_descriptor());
   json summary;
   try {
-    summary = download_snapshot(
-        from,
-        "/snapshot" + parameters({{"consistency", args.has("--local") ? "local" : ""},
-                                  {"without_keyspaces", args.has("--without-keyspaces") ? "true" : ""}}),
-        file);
+    const auto download = [&](const std::string& without_keyspaces) {
+      const auto query = parameters(
+          {{"consistency", args.has("--local") ? "local" : ""}, {"without_keyspaces", without_keyspaces}});
+      return download_snapshot(from, "/snapshot" + query, file);
+    };
+    // A node of 0.6.0 does not know the parameter, and never asks for it.
+    try {
+      summary = download("");
+    } catch (const refused& e) {
+      if (e.error != "precondition_failed" || !args.has("--without-keyspaces"))
+        throw;
+      summary = download("true");
+    }
     // A node of 0.6.0 does not refuse it.
     if (summary.contains("keyspaces_not_included") && !args.has("--without-keyspaces"))
       throw std::runtime_error{"it lacks the keyspaces " + text_of(summary, "keyspaces_not_included") +

@@ -178,7 +178,7 @@ def damaged_file(life):
 
         def is_found():
             # Reading everything finds the damage sooner than the scrub does.
-            node.request("GET", "/snapshot?consistency=local")
+            node.request("GET", "/snapshot?consistency=local&without_keyspaces=true")
             for shard in range(SHARDS):
                 has_replica(node, shard)
             return not any(table.exists() for table in damaged)
@@ -226,7 +226,7 @@ def backup_and_restore(life):
     with life.load.running():
         life.load.wait_for_progress()
         marks = life.load.marks()
-        cluster.admin("snapshot", "save", "backup.snapshot")
+        cluster.admin("snapshot", "save", "backup.snapshot", "--without-keyspaces")
         cluster.admin("keyspace", "backup", KEYSPACE, "backup")
     for node in cluster.nodes:
         node.wipe()
