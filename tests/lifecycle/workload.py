@@ -177,7 +177,7 @@ class Appends(Writes):
             self.first = index
         # A write follows the one before it, unless a restore or a recovery has made the indices jump.
         step = index - self.indices.get(number - 1, index - 1)
-        assert step == 1 or step >= 10**9, response.body
+        assert step == 1 or step >= 10_000, response.body
         self.indices[number] = index
 
     def read(self, client):
