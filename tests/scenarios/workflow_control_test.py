@@ -400,7 +400,7 @@ class AccessTest(ControlCase):
             self.call("POST", HAGGLE + "/tasks", task | report, token=worker)
         self.assertEqual(self.haggle.result("a"), 9)
 
-        planner = self.user("planner", {"verbs": ["read", "write"], "service": "actors", "prefix": ""})
+        planner = self.user("planner", {"verbs": ["read", "write"], "service": "actors"})
         self.call("POST", "/workflows/errand", {"trip": "a"}, token=planner)
         rule = {"name": "s", "cron": "0 6 1 1 *"}
         change = TIMETABLE + "/signals/change_schedule"
