@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/cli/asking.hpp"
 
+#include "runtime/base/json/user_json.hpp"
 #include "runtime/cli/keyspace_info.hpp"
 #include "runtime/cli/verbs.hpp"
 #include "runtime/encoding/base64.hpp"
-#include "runtime/base/json/user_json.hpp"
 #include "runtime/encoding/user_text.hpp"
 
 #include <nlohmann/json.hpp>

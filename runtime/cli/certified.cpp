@@ -94,7 +94,8 @@ void renew_certificates(const certificate_options& wanted) {
     must(renew_certificate(place / "ca", path));
     print(path + ".pem: " + describe_certificate(path + ".pem") + "\n");
   }
-  print("Copy the files to their nodes or users. A node loads them within 5 seconds, or immediately after SIGHUP.\n");
+  print("Copy the files to their nodes or users. A node loads them within 5 seconds, or immediately after "
+        "SIGHUP.\n");
 }
 
 void revoke_certificates(const certificate_options& wanted) {

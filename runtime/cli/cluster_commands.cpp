@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The subcommands that show and change the members and the settings of a cluster.
+#include "runtime/base/json/user_json.hpp"
 #include "runtime/cli/command.hpp"
 #include "runtime/cli/keyspace_info.hpp"
 #include "runtime/cli/member_trim.hpp"
@@ -7,7 +8,6 @@
 #include "runtime/cli/reconfiguration.hpp"
 #include "runtime/cli/status_summary.hpp"
 #include "runtime/cli/verbs.hpp"
-#include "runtime/base/json/user_json.hpp"
 
 #include <nlohmann/json.hpp>
 

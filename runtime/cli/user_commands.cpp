@@ -328,9 +328,9 @@ void add_user_commands(command& root) {
   token.add("list", "List the tokens, without their secrets", "quorate token list alice",
             {text_value("user", "List only this user's tokens")}, run_token_list);
   const auto label = text_value("--label", "Say what the token is for");
-  const auto lifetime =
-      parameter{"--expires-in", value_type::seconds, "Lifetime, at most 365d (default: 30d; rotate keeps the expiry)"}.between(
-          1, 31'536'000);
+  const auto lifetime = parameter{"--expires-in", value_type::seconds,
+                                  "Lifetime, at most 365d (default: 30d; rotate keeps the expiry)"}
+                            .between(1, 31'536'000);
   const auto output = text_value("--output", "Write the token to this new file, mode 0600, and print its ID");
   const auto id = number_value("id", "ID from token list").required();
   token.add("create", "Create a token and print it, this once",

@@ -13,7 +13,8 @@ constexpr duration pause_when_settled = std::chrono::hours{24};
 
 }  // namespace
 
-start_watch::start_watch(start_outcome outcome, node_host& host, node_logger& log, std::function<void()> restart)
+start_watch::start_watch(start_outcome outcome, node_host& host, node_logger& log,
+                         std::function<void()> restart)
     : outcome_(std::move(outcome)), host_(host), log_(log), restart_(std::move(restart)) {
   if (outcome_.reconsider)
     reconsidering_.emplace(std::make_shared<job_thread>(), start_reconsidered_every,

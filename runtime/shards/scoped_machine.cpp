@@ -100,7 +100,8 @@ public:
     const auto own = without_scope(command);
     return own && machine_wrapper::needs_time(*own);
   }
-  [[nodiscard]] std::optional<std::string> without_trace(const command_view& command, std::uint32_t level) const override {
+  [[nodiscard]] std::optional<std::string> without_trace(const command_view& command,
+                                                         std::uint32_t level) const override {
     const auto own = without_scope(command);
     auto body = own ? machine_wrapper::without_trace(*own, level) : std::nullopt;
     if (own && body)

@@ -70,7 +70,9 @@ TEST_CASE("in a client's callback its blocking calls throw, and locks can be rel
     CHECK_THROWS_AS(static_cast<void>(store.put("key", "1")), std::logic_error);
     CHECK_THROWS_AS(static_cast<void>(store.get("key")), std::logic_error);
     CHECK_THROWS_AS(static_cast<void>(store.txn(kvs::msg::Txn{})), std::logic_error);
-    CHECK_THROWS_AS(static_cast<void>(store.watch("key", [](const auto&) {}, [](const auto&) {})), std::logic_error);
+    CHECK_THROWS_AS(static_cast<void>(store.watch(
+                        "key", [](const auto&) {}, [](const auto&) {})),
+                    std::logic_error);
     CHECK_THROWS_AS(static_cast<void>(connection.settle("key", {})), std::logic_error);
     CHECK_THROWS_AS(static_cast<void>(connection.check()), std::logic_error);
     CHECK_THROWS_AS(static_cast<void>(connection.close()), std::logic_error);

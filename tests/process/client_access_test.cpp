@@ -237,12 +237,15 @@ void check_streams(const secured_node& node) {
       changed.notify_all();
     };
   };
-  const auto watch = kv{through}.watch(range, [&](const kv_watch::events& told) {
-    const std::lock_guard lock{mutex};
-    for (const auto& event : told.list)
-      keys.push_back(event.kv().key());
-    changed.notify_all();
-  }, note_in(end));
+  const auto watch = kv{through}.watch(
+      range,
+      [&](const kv_watch::events& told) {
+        const std::lock_guard lock{mutex};
+        for (const auto& event : told.list)
+          keys.push_back(event.kv().key());
+        changed.notify_all();
+      },
+      note_in(end));
   // More than a stream's credit, which the node has to return for what it removes.
   for (int i = 0; i < 3; ++i)
     REQUIRE(store.put("hidden-key", "hidden-value" + std::string(200'000, 'x')).ok());
@@ -254,7 +257,8 @@ void check_streams(const secured_node& node) {
   node.set("users/watcher", R"({"roles":["hr"]})");
   CHECK(reached([&] { return end != errc::ok; }));
   auto resumed_end = errc::ok;
-  const auto resumed = kv{through}.watch(range, [](const auto&) {}, note_in(resumed_end));
+  const auto resumed = kv{through}.watch(
+      range, [](const auto&) {}, note_in(resumed_end));
   CHECK(reached([&] { return resumed_end == errc::forbidden; }));
 
   // The log's rows cannot be redacted.

@@ -154,13 +154,16 @@ TEST_CASE("a client follows the log and the keys, each change once, while each n
   });
   auto everything = kv::under("");
   everything.set_revision(1);
-  const auto watch = store.watch(everything, [&](const kv_watch::events& now) {
-    const std::lock_guard lock{mutex};
-    revisions.push_back(now.revision);
-  }, [&](const failure& why) {
-    const std::lock_guard lock{mutex};
-    wrong = why.message;
-  });
+  const auto watch = store.watch(
+      everything,
+      [&](const kv_watch::events& now) {
+        const std::lock_guard lock{mutex};
+        revisions.push_back(now.revision);
+      },
+      [&](const failure& why) {
+        const std::lock_guard lock{mutex};
+        wrong = why.message;
+      });
   answers seen;
   std::size_t asked = 0;
   for (std::size_t n = 1; n <= 3; ++n) {

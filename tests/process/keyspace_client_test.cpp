@@ -226,7 +226,8 @@ TEST_CASE("a C++ client watches a whole keyspace while a node is killed, and res
   CHECK(by_key(live.await(0)) == by_key(expected));
   // All shards began at the same revision, so this is the start as it would have been with two.
   const keyspace_cursor halved{id, {start.revision(0), start.revision(2)}};
-  const auto again = store.watch_all("k", resumed.of_keyspace_watch(), resumed.of_end(), keyspace_cursor::parse(halved.text()));
+  const auto again = store.watch_all("k", resumed.of_keyspace_watch(), resumed.of_end(),
+                                     keyspace_cursor::parse(halved.text()));
   CHECK(resumed.await_cursor(newest));
   CHECK(by_key(resumed.await(0)) == by_key(expected));
 

@@ -231,7 +231,9 @@ TEST_CASE("a lock is held by one at a time while nodes are killed, and passes on
   std::atomic<int> told = 0;
   std::vector<std::unique_ptr<quorate::kv_watch>> watches(12);
   for (auto& watch : watches)
-    watch = store.watch("large", [&](const auto& events) { told += static_cast<int>(events.list.size()); }, [&](const auto&) { told = -1000; });
+    watch = store.watch(
+        "large", [&](const auto& events) { told += static_cast<int>(events.list.size()); },
+        [&](const auto&) { told = -1000; });
   for (const auto filling : {'a', 'b'})
     REQUIRE(store.put("large", std::string(600'000, filling)).ok());
   CHECK(soon([&] { return told >= 24; }));

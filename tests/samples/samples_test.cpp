@@ -225,11 +225,13 @@ TEST_CASE("blobs come out to the bit, each piece is stored once, and what nobody
   REQUIRE(whole);
   CHECK(whole->body == bytes);
   CHECK(whole->header.find("video/mp4") != std::string::npos);
-  const auto part = http.raw("GET /blobs/film HTTP/1.1\r\nHost: localhost\r\nRange: bytes=1000000-2999999\r\n\r\n");
+  const auto part =
+      http.raw("GET /blobs/film HTTP/1.1\r\nHost: localhost\r\nRange: bytes=1000000-2999999\r\n\r\n");
   REQUIRE(part);
   CHECK(part->status == 206);
   CHECK(part->body == bytes.substr(1'000'000, 2'000'000));
-  CHECK(http.raw("GET /blobs/film HTTP/1.1\r\nHost: localhost\r\nRange: bytes=99999999-\r\n\r\n")->status == 416);
+  CHECK(http.raw("GET /blobs/film HTTP/1.1\r\nHost: localhost\r\nRange: bytes=99999999-\r\n\r\n")->status ==
+        416);
   CHECK(http.get("/blobs/none")->status == 404);
   // The same with a byte in front: nearly all of it is there already.
   std::ofstream{film, std::ios::binary} << "x" << bytes;

@@ -145,8 +145,7 @@ TEST_CASE("a trace ends at its limit of depth") {
   CHECK(quorate::trace_link::below("short", 1).empty());
 }
 
-TEST_CASE(
-    "a trace reaches a worker through questions, timers and calls, and a retry may have another") {
+TEST_CASE("a trace reaches a worker through questions, timers and calls, and a retry may have another") {
   office o{[](const Begin& begin, quorate::flow& flow) {
     flow.ask<accounts>("bank", Add{"ada", 1});
     flow.sleep(1s);
@@ -165,11 +164,13 @@ TEST_CASE(
                        {.idempotency_key = "k", .traceparent = some_traceparent(std::string(32, 'a'))}) ==
         true);
   CHECK(o.cluster.call(o.runs, Begin{"a"}, {.idempotency_key = "k"}) == true);
-  REQUIRE(o.cluster.call(o.runs, Begin{"b"}, {.traceparent = some_traceparent(some_trace, "00"), .tracestate = "v=1"}));
+  REQUIRE(o.cluster.call(o.runs, Begin{"b"},
+                         {.traceparent = some_traceparent(some_trace, "00"), .tracestate = "v=1"}));
   REQUIRE(o.cluster.call(o.runs, Begin{"c"}, {.traceparent = "nonsense"}));
   o.cluster.run_for(10s);
-  CHECK(parents == std::map<std::string, std::string>{
-                       {"a's child", "00-" + std::string{some_trace}}, {"b's child", "00-" + std::string{some_trace} + "v=1"}, {"c's child", ""}});
+  CHECK(parents == std::map<std::string, std::string>{{"a's child", "00-" + std::string{some_trace}},
+                                                      {"b's child", "00-" + std::string{some_trace} + "v=1"},
+                                                      {"c's child", ""}});
 }
 
 TEST_CASE("the details of a run have its messages and its exception, and need an administrator") {

@@ -36,7 +36,8 @@ TEST_CASE("below feature level 9, a run takes no started step, heartbeat timeout
   }
 }
 
-TEST_CASE("a run keeps its last 1,000 responses, executes no earlier signal again, and leaves no row behind") {
+TEST_CASE(
+    "a run keeps its last 1,000 responses, executes no earlier signal again, and leaves no row behind") {
   const quorate::probe_view empty;
   lone_shard shard{empty, [](const Begin& begin, quorate::flow& flow) -> std::string {
                      flow.respond(flow.receive<guess>(), begin.number);

@@ -49,7 +49,8 @@ authentication by_connection(const access_rules& rules, const client_credentials
             .claimed = std::string{given.certificate},
             .denied = denial{denial_reason::forbidden,
                              "This certificate was issued before " + std::string{given.certificate} +
-                                 " was last removed or had its credentials revoked. Issue a new one with quorate cert renew."}};
+                                 " was last removed or had its credentials revoked. Issue a new one with "
+                                 "quorate cert renew."}};
   if (who && !(has_token && rules.is_over(*who, clock.now_ms())))
     return {.who = std::move(*who), .via = has_token ? "token" : "certificate"};
   if (!current)

@@ -49,17 +49,20 @@ key_reply get_over_http(http_client& http, const std::string& target) {
 kv_clients::kv_clients(std::string name, const std::vector<endpoint>& nodes, client_options peers,
                        std::vector<endpoint> etcd)
     : name_(std::move(name)), etcd_(std::move(etcd)), seen_(nodes.size()), client_(std::move(peers)) {
-  watch_ = kv{client_}.watch(name_, [this](const kv_watch::events& now) {
-    const std::lock_guard lock{mutex_};
-    if (!told_.empty() && now.revision <= told_.rbegin()->first)
-      watch_wrong_ += "the watch of " + name_ + " tells revision " + std::to_string(now.revision) +
-                      " behind " + std::to_string(told_.rbegin()->first) + "\n";
-    for (const auto& e : now.list)
-      told_[now.revision] = e.kv().key() + "=" + e.kv().value();
-  }, [this](const failure& why) {
-    const std::lock_guard lock{mutex_};
-    watch_wrong_ += "the watch of " + name_ + " has ended: " + why.message + "\n";
-  });
+  watch_ = kv{client_}.watch(
+      name_,
+      [this](const kv_watch::events& now) {
+        const std::lock_guard lock{mutex_};
+        if (!told_.empty() && now.revision <= told_.rbegin()->first)
+          watch_wrong_ += "the watch of " + name_ + " tells revision " + std::to_string(now.revision) +
+                          " behind " + std::to_string(told_.rbegin()->first) + "\n";
+        for (const auto& e : now.list)
+          told_[now.revision] = e.kv().key() + "=" + e.kv().value();
+      },
+      [this](const failure& why) {
+        const std::lock_guard lock{mutex_};
+        watch_wrong_ += "the watch of " + name_ + " has ended: " + why.message + "\n";
+      });
   for (std::size_t i = 0; i < nodes.size(); ++i)
     threads_.emplace_back([this, i, at = nodes[i]] { run(i, at); });
 }

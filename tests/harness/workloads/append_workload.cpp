@@ -23,7 +23,9 @@ public:
   [[nodiscard]] std::string_view name() const override { return "append log"; }
 
   void inherits() override { has_gaps_ = true; }
-  void forced(const role_start& /*role*/, log_index /*index*/, std::uint64_t /*digest*/) override { has_gaps_ = true; }
+  void forced(const role_start& /*role*/, log_index /*index*/, std::uint64_t /*digest*/) override {
+    has_gaps_ = true;
+  }
 
   void invoked(const operation& op) override {
     floors_[op.number] = floor_;
@@ -175,7 +177,8 @@ private:
   std::uint64_t floor_ = 0;
   std::size_t largest_ = 64;    ///< about the largest entry so far
   std::uint64_t last_end_ = 0;  ///< entries that the last linearizable read saw
-  bool has_gaps_ = false;       ///< a split has given some entries to another shard, or a recovery has skipped indices
+  bool has_gaps_ =
+      false;  ///< a split has given some entries to another shard, or a recovery has skipped indices
 };
 
 class appends : public workload {

@@ -52,8 +52,9 @@ twin_node::twin_node(const certificates& certs)
 http_reply twin_node::request(const std::string& user, std::string_view method, const std::string& target,
                               const std::string& body, const std::string& fields) {
   const auto credentials = tokens_.contains(user) ? "Authorization: Bearer " + token(user) + "\r\n" : "";
-  auto reply = http_.raw(std::string{method} + " " + target + " HTTP/1.1\r\nHost: localhost\r\n" + credentials +
-                         fields + "Content-Length: " + std::to_string(body.size()) + "\r\n\r\n" + body);
+  auto reply =
+      http_.raw(std::string{method} + " " + target + " HTTP/1.1\r\nHost: localhost\r\n" + credentials +
+                fields + "Content-Length: " + std::to_string(body.size()) + "\r\n\r\n" + body);
   if (!reply)
     throw std::logic_error{"no response to " + target + "\n" + cluster_.report()};
   return std::move(*reply);

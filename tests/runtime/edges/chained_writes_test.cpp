@@ -55,7 +55,8 @@ bool keeps_order(std::uint64_t seed, bool has_mutant) {
       client_requests burst;
       for (auto left = random.between(1, 6); left > 0 && written[line] < writes_per_line; --left) {
         const auto key = "k" + std::to_string(line);
-        burst.list.push_back({token{++requests}, request_kind::write, key, payload{"+"}, std::chrono::hours{1}});
+        burst.list.push_back(
+            {token{++requests}, request_kind::write, key, payload{"+"}, std::chrono::hours{1}});
         burst.list.back().line = line + 1;
         expected[token{requests}] = key + "=" + std::to_string(++written[line]);
       }

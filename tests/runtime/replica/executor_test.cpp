@@ -306,7 +306,8 @@ TEST_CASE("below feature level 10, idempotency keys are forgotten by their numbe
   idempotency_table table{{.count_below_level_10 = 3}};
   for (int i = 0; i < 5; ++i) {
     store_batch writes;
-    table.add("k" + std::to_string(i), {static_cast<std::uint64_t>(i), {errc::ok, "", false}}, timed_keys_level - 1, state, writes);
+    table.add("k" + std::to_string(i), {static_cast<std::uint64_t>(i), {errc::ok, "", false}},
+              timed_keys_level - 1, state, writes);
     REQUIRE(!state.write(writes, log_index{0}));
     table.end_batch();
     if (i == 3)

@@ -76,7 +76,8 @@ bool forgets_a_key_early(std::uint64_t seed, bool has_mutant) {
     if (round < 500 && random.chance(30)) {
       const auto is_automatic = random.chance(50);
       const auto text = std::to_string(round);
-      const auto key = "ann\n" + (is_automatic ? idempotency_key::automatic(calendar_ms + g.now_ms, text) : text);
+      const auto key =
+          "ann\n" + (is_automatic ? idempotency_key::automatic(calendar_ms + g.now_ms, text) : text);
       if (g.add(key) == errc::ok)
         needed_until_ms[key] =
             g.now_ms + (is_automatic ? idempotency_key::automatic_kept_ms : idempotency_key::kept_ms);
@@ -106,7 +107,8 @@ bool forgets_a_key_early(std::uint64_t seed, bool has_mutant) {
 
 }  // namespace
 
-TEST_CASE("key expiry: no key is forgotten early and all are forgotten in the end, whatever happens to the steps") {
+TEST_CASE(
+    "key expiry: no key is forgotten early and all are forgotten in the end, whatever happens to the steps") {
   for (std::uint64_t seed = 1; seed <= 5; ++seed)
     CHECK_MESSAGE(!forgets_a_key_early(seed, false), seed);
   CHECK(forgets_a_key_early(1, true));

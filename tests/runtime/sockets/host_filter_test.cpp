@@ -7,8 +7,8 @@ namespace quorate::testing::host_filter_test {
 
 TEST_CASE("a host filter allows addresses, localhost and its names, and nothing that only resembles them") {
   const host_filter filter{{"db.example.com", "*.apps.example.com"}};
-  for (const auto* host : {"", "127.0.0.1:8101", "[::1]:80", "localhost", "app.LOCALHOST.:1", "DB.example.com.:80",
-                           "a.b.apps.example.com"})
+  for (const auto* host : {"", "127.0.0.1:8101", "[::1]:80", "localhost", "app.LOCALHOST.:1",
+                           "DB.example.com.:80", "a.b.apps.example.com"})
     CHECK_MESSAGE(filter.allows(host), host);
   for (const auto* host : {"evil.com", "127.0.0.1.evil.com", "localhost.evil.com", "xdb.example.com",
                            "evilapps.example.com", "db", "db.internal"})

@@ -388,9 +388,9 @@ page_result token_page(const page_request& asked, const edge_backend& node, cons
   const auto keeps_expiry = replaced != nullptr && !seconds;
   if (keeps_expiry)
     limit = std::min(limit.value_or(UINT64_MAX), replaced->expires_ms());
-  return token_request(issue_token(std::move(token), seconds.value_or(keeps_expiry ? token_seconds_max : 30 * day_seconds),
-                                   limit.value_or(UINT64_MAX), false, calendar_of(node),
-                                   replaced != nullptr ? replaced->number() : 0));
+  return token_request(issue_token(
+      std::move(token), seconds.value_or(keeps_expiry ? token_seconds_max : 30 * day_seconds),
+      limit.value_or(UINT64_MAX), false, calendar_of(node), replaced != nullptr ? replaced->number() : 0));
 }
 
 }  // namespace

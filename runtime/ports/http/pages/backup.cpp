@@ -13,8 +13,7 @@ namespace quorate::pages {
 namespace {
 
 http_answer stream_backup(const edge_backend& backend, bool current, bool without_keyspaces) {
-  if (const auto view = backend.data->shards();
-      !without_keyspaces && view && !view->map->keyspaces().empty())
+  if (const auto view = backend.data->shards(); !without_keyspaces && view && !view->map->keyspaces().empty())
     return error_answer(
         http_error::precondition_failed,
         "A snapshot would lack the data of the keyspaces " +

@@ -63,7 +63,8 @@ TEST_CASE("a range has the keys that it names and no others, whatever bytes they
         q.ParseFromString(std::string{accepted("GET", "/kv?prefix=" + percent(prefix)).request.body.view()}));
     CHECK(covered(q.range()) == wanted(prefix, "", nullptr));
     kvs::msg::Txn txn;
-    const auto range = prefix.empty() ? R"("all":true)" : R"("prefix_base64":")" + pages::base64(prefix) + "\"";
+    const auto range =
+        prefix.empty() ? R"("all":true)" : R"("prefix_base64":")" + pages::base64(prefix) + "\"";
     REQUIRE(!pages::read_txn_body(R"({"success":[{"delete":{)" + range + "}}]}", txn));
     CHECK(covered(txn.success(0).delete_range()) == wanted(prefix, "", nullptr));
   }

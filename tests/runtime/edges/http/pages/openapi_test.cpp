@@ -60,7 +60,7 @@ TEST_CASE("the OpenAPI document has exactly the node's routes and parameters") {
   const std::map<std::string, http_method> methods{{"get", http_method::get},
                                                    {"put", http_method::put},
                                                    {"post", http_method::post},
-{"patch", http_method::patch},
+                                                   {"patch", http_method::patch},
                                                    {"delete", http_method::del}};
   auto paths = nlohmann::json::parse(pages::openapi_text()).at("paths");
   for (const auto& page : http_pages())
