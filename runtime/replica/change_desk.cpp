@@ -59,6 +59,10 @@ std::optional<wire::Epoch> predecessor_in(const shard_map& map, const wire::Epoc
   return std::nullopt;
 }
 
+failure referral_to_members(const wire::Epoch& record) {
+  return {errc::moved, "this node is not a member; members are " + names_of(record)};
+}
+
 }  // namespace
 
 std::string_view to_string(change_desk::stage stage) {
@@ -432,7 +436,7 @@ bool change_desk::move_listing(wish& w, const surroundings& around, steps& out) 
   } else if (w.result) {
     reply(w, w.result->code, std::string{w.result->body.view()}, out);
   } else if (!is_member(around.record, self_)) {
-    reply(w, errc::moved, "this node is not a member; members are " + names_of(around.record), out);
+    reply(w, errc::moved, referral_to_members(around.record).message, out);
   } else if (around.now >= w.deadline) {
     reply(w, errc::unknown_outcome, "the change was not executed in time; check the member list", out);
   } else {
@@ -522,7 +526,7 @@ bool change_desk::move_reached(wish& w, const plan& p, const surroundings& aroun
 
 status change_desk::check_applicable(const wish& w, const plan& p, const wire::Epoch& record) const {
   if (!is_member(record, self_))
-    return failure{errc::moved, "this node is not a member; members are " + names_of(record)};
+    return referral_to_members(record);
   const auto expected = w.asked.what.expect.value_or(w.from);
   if (expected != epoch_id{record.number()} &&
       (w.asked.what.expect || w.asked.what.what == cluster_wish::kind::members))
@@ -622,6 +626,11 @@ bool change_desk::move(wish& w, const surroundings& around, steps& out) {
   if (const auto repeated = std::exchange(w.repeated, false); w.at == stage::copying)
     return move_copying(w, repeated ? std::get_if<plan>(&decided) : nullptr, around, out);
   if (const auto* why = std::get_if<failure>(&decided)) {
+    // Its record may be stale, and nodes ask only members to join.
+    if (is_new && !is_member(record, self_)) {
+      reply(w, errc::moved, referral_to_members(record).message, out);
+      return true;
+    }
     if (why->code == errc::not_following && w.asked.what.what == cluster_wish::kind::add &&
         !w.asked.what.automatic)
       invite(w.asked.what.node.name, around.now);

@@ -60,6 +60,21 @@ TEST_CASE("a member that answers is not replaced by another node of its name") {
   CHECK(f.desk.idle());
 }
 
+TEST_CASE("a removed node that is asked to add itself refers to the members") {
+  fixture f;
+  change_desk removed{node_id{4}, boot_id{1}, {}};
+  change_request request;
+  request.id = token{8};
+  request.timeout = 5s;
+  request.what.what = cluster_wish::kind::add;
+  request.what.node.name = "n4";
+  removed.ask(request, f.now);
+  const auto told = removed.turn({f.record, epoch_id{0}, log_index{0}, f.peers, f.now});
+  REQUIRE(told.replies.list.size() == 1);
+  CHECK(told.replies.list[0].code == errc::moved);
+  CHECK(removed.invited(f.now).empty());
+}
+
 TEST_CASE("a member that is silent is replaced, and one that answers where an operator insists") {
   fixture silent;
   static_cast<void>(silent.turn());
