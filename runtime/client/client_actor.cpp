@@ -158,8 +158,12 @@ private:
     const auto node = msg.attempt % client_nodes_max;
     if (!msg.service || attempts_[node] != msg.attempt)
       return;
-    if (setup_.connections != nullptr && !msg.identity.empty() &&
-        !pin_.accept(setup_.connections->address_of(node), msg.identity)) {
+    if (setup_.connections != nullptr && msg.identity == client_welcome::no_identity) {
+      // It may be about to bootstrap another cluster. The attempt is repeated.
+      if (!pin_.identity().empty())
+        return know_why(node, setup_.connections->address_of(node) + " has no cluster yet");
+    } else if (setup_.connections != nullptr && !msg.identity.empty() &&
+               !pin_.accept(setup_.connections->address_of(node), msg.identity)) {
       return avoid_foreign_node(node);
     }
     foreign_.erase(node);

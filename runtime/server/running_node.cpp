@@ -464,7 +464,10 @@ void running_node::assembly::start_roles(const http_options& http) {
   h.loop = transport::loop(*system_);
   h.alarms = transport::alarms(*system_);
   h.links = links_;
-  h.identity = [this] { return monitor_->cluster_identity(); };
+  h.identity = [this] {
+    const auto identity = monitor_->cluster_identity();
+    return identity.empty() ? std::string{client_welcome::no_identity} : identity;
+  };
   h.target = journal;
   h.kept = {journal, state};
   h.shards = shards;

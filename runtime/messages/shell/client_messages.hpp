@@ -44,7 +44,10 @@ struct client_welcome {
   boot_id boot;
   caf::strong_actor_ptr service;                   ///< takes client_commands
   std::uint32_t version = client_versions.oldest;  ///< the negotiated version
-  std::string identity = {};  ///< see cluster_pin; empty from a node without a cluster, or of 0.6.0
+  std::string identity = {};                       ///< see cluster_pin; empty from a node of 0.6.0
+
+  /// The `identity` of a node that has no cluster yet.
+  static constexpr std::string_view no_identity = "-";
 };
 
 /// client_service -> client: why not, in one sentence.
