@@ -144,6 +144,12 @@ public:
   [[nodiscard]] status check_enabled(const store_view& state) const override {
     return features_ != nullptr ? features_->check_enabled(state) : std::nullopt;
   }
+  [[nodiscard]] status check_schema(const store_view& state, bool is_group_0) const override {
+    return features_ != nullptr ? features_->check_schema(state, is_group_0) : std::nullopt;
+  }
+  [[nodiscard]] std::optional<payload> unrecorded_schema(const store_view& state) const override {
+    return features_ != nullptr ? features_->unrecorded_schema(state) : std::nullopt;
+  }
   [[nodiscard]] bool uses_features(const command_view& command) const override {
     return features_ != nullptr && features_->uses_features(command);
   }

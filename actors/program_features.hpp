@@ -2,6 +2,7 @@
 // Optional hooks of a state machine whose abilities depend on the program, such as its replicated actors.
 #pragma once
 
+#include "actors/payload.hpp"
 #include "actors/state_machine.hpp"
 
 #include <cstdint>
@@ -35,6 +36,15 @@ public:
   virtual void enable(const feature_set& common, machine_state& state) const = 0;
   /// Fails if a feature is enabled in `state` that this program lacks.
   [[nodiscard]] virtual status check_enabled(const store_view& state) const = 0;
+  /// Fails if this program would misread what `state` stores. It is asked before a node starts, with the state of group 0,
+  /// and before a shard is restored.
+  [[nodiscard]] virtual status check_schema(const store_view& /*state*/, bool /*is_group_0*/) const {
+    return {};
+  }
+  /// Returns the body of a node's command that records more of this program's types; nothing if group 0 has them all.
+  [[nodiscard]] virtual std::optional<payload> unrecorded_schema(const store_view& /*state*/) const {
+    return std::nullopt;
+  }
   /// Whether the command is one that releases without these hooks reject without checking permissions.
   [[nodiscard]] virtual bool uses_features(const command_view& command) const = 0;
 };

@@ -4,12 +4,14 @@
 
 #include "actors/message.hpp"
 #include "runtime/framework/replicated/handler_effects.hpp"
+#include "runtime/framework/replicated/message_list.hpp"
 
 #include <optional>
 #include <string>
 #include <string_view>
 #include <type_traits>
 #include <utility>
+#include <variant>
 
 namespace quorate {
 
@@ -77,6 +79,12 @@ template <class Class>
   else
     return std::nullopt;
 }
+
+/// Whether Class has a separate instance in group 0 and in each keyspace.
+template <class Class>
+inline constexpr bool is_in_every_keyspace = requires {
+  requires Class::in_every_keyspace;
+};
 
 /// A message of `state::send` whose handler has thrown. Its sender gets it back if it has an `on` overload for this
 /// type; otherwise it becomes a dead letter. `state::key` is that of the handler that sent it.
@@ -176,6 +184,39 @@ using stored_member = typename Class::stored;
 template <template <class> class Member, class Class>
 using member_messages = decltype(declared_list<messages, Member, Class>());
 
+/// Next to a class, each of its names that the class has too is ambiguous, whatever its access or its kind.
+struct declared_names {
+  int keyspace;
+  int in_every_keyspace;
+  int version;
+  int internal;
+};
+template <class Class>
+struct with_declared_names : Class, declared_names {};
+
+/// Fails to compile if Class declares one of them so that it would be ignored.
+template <class Class>
+constexpr void check_declarations() {
+  using both = with_declared_names<std::conditional_t<std::is_final_v<Class>, std::monostate, Class>>;
+  static_assert(
+      requires { &both::keyspace; } || requires { std::string_view{*&Class::keyspace}; },
+      "quorate: `keyspace` must be a public `static constexpr std::string_view`");
+  static_assert(
+      requires { &both::in_every_keyspace; } ||
+          requires { typename std::bool_constant<Class::in_every_keyspace>; },
+      "quorate: `in_every_keyspace` must be a public `static constexpr bool`");
+  static_assert(
+      !is_in_every_keyspace<Class> || requires { &both::keyspace; },
+      "quorate: a class has either `keyspace` or `in_every_keyspace`");
+  static_assert(
+      requires { &both::version; } || requires { std::uint32_t{*&Class::version}; } ||
+          requires { typename std::integral_constant<std::uint32_t, Class::version>; },
+      "quorate: `version` must be a public `static constexpr std::uint32_t`");
+  static_assert(
+      requires { &both::internal; } || requires { as_list<messages>(typename Class::internal{}); },
+      "quorate: `internal` must be a public `using internal = quorate::messages<...>`");
+}
+
 template <class Message, class... Listed>
 constexpr bool is_among(messages<Listed...>) {
   return (std::is_same_v<Message, Listed> || ...);
@@ -185,6 +226,27 @@ constexpr bool is_among(messages<Listed...>) {
 template <class Class, class Message>
 inline constexpr bool is_internal = is_undelivered<Message> || is_reply<Message> ||
                                     is_among<Message>(member_messages<internal_member, Class>{});
+
+template <class... Left, class... Right>
+message_list<Left..., Right...> operator+(message_list<Left...>, message_list<Right...>);
+
+template <class Class, class... Messages>
+auto handled_of(message_list<Messages...>)
+    -> decltype((message_list<>{} + ... +
+                 std::conditional_t<handles<Class, Messages> && !is_internal<Class, Messages>,
+                                    message_list<Messages>, message_list<>>{}));
+
+/// The types of QUORATE_MESSAGES that clients can send to Class.
+template <class Class, int Block = 0>
+auto declared_messages() {
+  if constexpr (Block == message_blocks_max)
+    return message_list<>{};
+  else if constexpr (requires { typename message_block<Block>::types; })
+    return decltype(handled_of<Class>(typename message_block<Block>::types{}) +
+                    declared_messages<Class, Block + 1>()){};
+  else
+    return declared_messages<Class, Block + 1>();
+}
 
 /// The braces exclude an overload that is a template for all types.
 template <class Class, class Message>

@@ -91,26 +91,6 @@ struct actor_backlog {
 
 namespace detail {
 
-template <class... Left, class... Right>
-message_list<Left..., Right...> operator+(message_list<Left...>, message_list<Right...>);
-
-template <class Class, class... Messages>
-auto handled_of(message_list<Messages...>)
-    -> decltype((message_list<>{} + ... +
-                 std::conditional_t<handles<Class, Messages> && !is_internal<Class, Messages>,
-                                    message_list<Messages>, message_list<>>{}));
-
-template <class Class, int Block = 0>
-auto declared_messages() {
-  if constexpr (Block == message_blocks_max)
-    return message_list<>{};
-  else if constexpr (requires { typename message_block<Block>::types; })
-    return decltype(handled_of<Class>(typename message_block<Block>::types{}) +
-                    declared_messages<Class, Block + 1>()){};
-  else
-    return declared_messages<Class, Block + 1>();
-}
-
 template <class Event>
 event_type event_type_of() {
   static_assert(caf::has_type_id_v<Event>, "quorate: add the event type to QUORATE_MESSAGES");

@@ -9,13 +9,12 @@
 //   field, because a renamed member would lose its data unnoticed.
 // - Basic types: bool, integers, float, double, std::string, and standard containers of these and of structs.
 //
-// The encoding depends neither on CAF type IDs nor on the platform. Do not use std::unordered_set, whose
+// The encoding depends neither on CAF type IDs nor on the platform. std::unordered_set does not compile, because its
 // order differs between processes. docs/guides/versions.md says how types may change.
 #pragma once
 
-#include "runtime/framework/replicated/codec/inspected_type.hpp"
-#include "runtime/framework/replicated/codec/type_checks.hpp"
-#include "runtime/framework/replicated/codec/value_codec.hpp"
+#include "runtime/framework/replicated/codec/struct_members.hpp"
+#include "runtime/framework/schema/program_types.hpp"
 
 #include <caf/detail/type_traits.hpp>
 #include <caf/inspector_access.hpp>
@@ -63,6 +62,13 @@ template <class T>
   static const auto& name = *new std::string{message_name<T>()};
   return name;
 }
+
+/// Adds a type that is stored under its `message_name` to the program's schema, and returns it.
+template <class T>
+type_getter recorded_event_type() {
+  static_cast<void>(is_program_type<true, message_name<T>, type_of<T>>);
+  return type_of<T>;
+}
 }  // namespace detail
 
 /// Encodes a value. Throws std::invalid_argument if its `inspect` fails, if it is nested more than 100 levels
@@ -80,17 +86,27 @@ template <class T>
 namespace detail {
 /// Like `decode_value`, for bytes that an earlier release of the program may have written.
 template <class T>
-[[nodiscard]] std::optional<T> decode_compatible(std::string_view bytes,
-                                                 [[maybe_unused]] const decode_options& options = {}) {
+[[nodiscard]] std::optional<T> decode_compatible(std::string_view bytes, const decode_options& options = {}) {
   std::optional<T> value{std::in_place};
   auto decoded = false;
   if constexpr (detail::protobuf_message<T>)
-    decoded = detail::decode_protobuf(bytes, *value);
+    decoded = detail::decode_protobuf(bytes, *value, options);
   else if constexpr (detail::check_value_type<caf::serializer, T>())
     decoded = detail::decode_inspected(bytes, detail::load_inspected<T>, &*value, options);
   if (!decoded)
     value.reset();
   return value;
+}
+
+/// For a client's message. A later release's field must not be ignored, as `dry_run` shows.
+inline constexpr decode_options known_fields_only{.refuses_later_values = true,
+                                                  .refuses_unknown_fields = true};
+
+/// Encodes a client's message, so that a program which lacks a new field accepts it while that has its default.
+template <class T>
+[[nodiscard]] std::string encode_for_any_release(const T& message) {
+  const encoding_scope sparse{omission::marked_defaults};
+  return encode_value(message);
 }
 }  // namespace detail
 

@@ -24,8 +24,9 @@ struct run_signature {
   static_assert(sizeof(Run) == 0,
                 "quorate: a workflow needs `Result run(const Input&, quorate::flow&) const`");
 };
-template <class Class, class Result, class Input>
-struct run_signature<Result (Class::*)(Input, flow&) const> {
+template <class Class, class Result, class Input, std::derived_from<flow> Flow>
+struct run_signature<Result (Class::*)(Input, Flow&) const> {
+  using steps = Flow;
   using input = std::remove_cvref_t<Input>;
   using result = std::remove_cvref_t<Result>;
 };
@@ -46,6 +47,12 @@ template <class Value>
     return message_name<Value>();
   else
     return {};
+}
+
+template <class Value>
+void record_result_type() {
+  if constexpr (std::is_class_v<Value> || std::is_enum_v<Value>)
+    recorded_event_type<Value>();
 }
 
 template <class... Signals>
@@ -284,13 +291,14 @@ public:
   void set_status_value(const Value& value) {
     static_assert(std::is_arithmetic_v<Value> || caf::has_type_id_v<Value>,
                   "quorate: add the status type to QUORATE_MESSAGES");
+    detail::record_result_type<Value>();
     steps_.set_status_value(detail::result_name<Value>(), encode_value(value));
   }
   /// How long the run and its result are kept after its end: by default 7 days, and at most 10 years. Until then its key
   /// cannot start another run.
   void set_retention(flow_duration time) { steps_.set_retention(time.count()); }
-  /// Stops the run if a later step of this call sends another message than it did when it was recorded. By default that is
-  /// only reported by `workflow check`. It encodes those messages in every replay.
+  /// A replay stops at a step that sends another message than it did when it was recorded. For a run that began below
+  /// feature level 10, that holds only for the steps after this call.
   void require_same_messages() { steps_.require_same_messages(); }
 
   [[nodiscard]] std::string_view key() const { return steps_.key(); }
@@ -308,10 +316,7 @@ public:
 private:
   template <class Event>
   static auto event_encoder(const Event* events) {
-    static_cast<void>(is_event_type<&message_name<Event>>);
-    return [events](std::size_t item) {
-      return outgoing_message{message_name<Event>(), encode_value(events[item])};
-    };
+    return [events](std::size_t item) { return detail::message_for_event(events[item]); };
   }
 
   static std::optional<double> in_ms(std::optional<flow_duration> time) {
@@ -402,6 +407,7 @@ private:
   static step_request task_step(const Task* tasks, std::size_t count, const task_options& options) {
     static_assert(std::is_void_v<Result> || std::is_arithmetic_v<Result> || caf::has_type_id_v<Result>,
                   "quorate: add the task's result type to QUORATE_MESSAGES");
+    detail::record_result_type<Result>();
     return {.kind = step_kind::perform,
             .types = {message_name<Task>()},
             .count = count,
@@ -440,6 +446,34 @@ private:
   }
 
   flow_steps& steps_;
+};
+
+/// A `flow` that knows its workflow's class, so that waiting for a signal that is not in `signals` does not compile:
+///   std::string run(const Place& place, quorate::flow_of<checkout>& flow) const;
+template <class Class>
+class flow_of : public flow {
+public:
+  using flow::flow;
+
+  template <class... Signals, class... Timeout>
+  auto receive(Timeout... timeout) {
+    (check_listed<Signals>(), ...);
+    return flow::receive<Signals...>(timeout...);
+  }
+  template <class Signal>
+  [[nodiscard]] static awaitable signal() {
+    check_listed<Signal>();
+    return flow::signal<Signal>();
+  }
+
+private:
+  template <class Signal>
+  static constexpr void check_listed() {
+    []<class... Listed>(messages<Listed...>) {
+      static_assert((std::is_same_v<detail::sent_signal_t<Listed>, detail::sent_signal_t<Signal>> || ...),
+                    "quorate: list this signal in the workflow's `using signals = quorate::messages<...>`");
+    }(detail::member_messages<detail::signals_member, Class>{});
+  }
 };
 
 }  // namespace quorate

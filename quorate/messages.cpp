@@ -6,8 +6,6 @@
 #include "runtime/client/network_session.hpp"
 
 #include <caf/init_global_meta_objects.hpp>
-#include <google/protobuf/io/coded_stream.h>
-#include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 
 #include <cstdio>
 #include <cstdlib>
@@ -40,19 +38,6 @@ void register_types(int block, std::initializer_list<caf::detail::meta_object> t
     }
     caf::detail::set_global_meta_objects(static_cast<caf::type_id_t>(id++), caf::make_span(&type, 1));
   }
-}
-
-std::string inspected_bytes(const google::protobuf::Message& message, bool as_text) {
-  if (as_text)
-    return fields_text(message);
-  std::string bytes;
-  {
-    google::protobuf::io::StringOutputStream sink{&bytes};
-    google::protobuf::io::CodedOutputStream out{&sink};
-    out.SetSerializationDeterministic(true);
-    message.SerializePartialToCodedStream(&out);
-  }
-  return bytes;
 }
 
 }  // namespace quorate::detail

@@ -8,10 +8,12 @@
 //   };
 //   QUORATE_MESSAGES(Add, Get, Total)
 //
-// QUORATE_FIELDS defines CAF's `inspect` for a struct. Its fields are stored under their names. One that a stored value,
-// a message or a client's JSON lacks keeps the member's default; see quorate/codec.hpp.
-// It does not compile if a member is missing from the list; to leave one out on purpose, use QUORATE_SOME_FIELDS.
-// QUORATE_ENUM(Colour), next to an enum and in its namespace, stores the enum as its number.
+// QUORATE_FIELDS defines CAF's `inspect` for a struct. Its fields are stored under their names, and one that a stored value
+// lacks keeps the member's default; see quorate/codec.hpp. It does not compile if a member is missing from the list, or if
+// the struct is no aggregate. To leave one out on purpose, or to vouch for the list, use QUORATE_SOME_FIELDS.
+// QUORATE_ENUM(Colour), next to an enum and in its namespace, stores the enum as its number, and shows it by its name.
+//
+// Further macros in the struct say how it has changed; see docs/guides/versions.md.
 //
 // Write QUORATE_MESSAGES once, at global scope, after the types and before their first use; usually in the header that defines
 // them. List requests and responses, except those that CAF knows, such as integers and std::string. A type is a
@@ -26,8 +28,8 @@
 // Quorate reserves the IDs 900 to 999 and 9,100 to 14,095.
 #pragma once
 
-#include "runtime/framework/replicated/codec/inspected_type.hpp"
-#include "runtime/framework/replicated/codec/type_checks.hpp"
+#include "runtime/framework/replicated/codec/struct_members.hpp"
+#include "runtime/framework/replicated/message_list.hpp"
 
 #include <caf/detail/make_meta_object.hpp>
 #include <caf/type_id.hpp>
@@ -39,10 +41,43 @@
 #define QUORATE_FIELDS(type, ...) QUORATE_DETAIL_INSPECT(true, type, __VA_ARGS__)
 #define QUORATE_SOME_FIELDS(type, ...) QUORATE_DETAIL_INSPECT(false, type, __VA_ARGS__)
 
-#define QUORATE_ENUM(type)                                                                                   \
+/// Clients may omit these members, which then have their defaults. JSON needs all others, except for a std::optional.
+#define QUORATE_DEFAULTS(...)                                                                                \
+  using quorate_defaulted_members = decltype(std::tie(__VA_ARGS__));                                         \
+  static constexpr std::string_view quorate_defaults = #__VA_ARGS__;
+
+/// The member keeps the field `old_name`, a string, in stored data and in JSON. Clients may also send its new name.
+#define QUORATE_RENAMED(member, old_name)                                                                    \
+  using quorate_renamed_type_##member = decltype(member);                                                    \
+  static constexpr std::string_view quorate_renamed_##member = old_name;
+
+/// The struct no longer has the fields with these names, which are strings. Their data is ignored, and dropped by a write.
+#define QUORATE_RETIRED(...)                                                                                 \
+  static constexpr auto quorate_retired = std::to_array<std::string_view>({__VA_ARGS__});
+
+/// The member had other types. Each function takes one of them, oldest first, and returns the member's current type.
+#define QUORATE_CONVERTED(member, ...)                                                                       \
+  using quorate_converted_type_##member = decltype(member);                                                  \
+  static auto quorate_converted_##member() {                                                                 \
+    return std::make_tuple(__VA_ARGS__);                                                                     \
+  }
+
+/// The member had this default, and keeps it in data that lacks the field. Its initializer is for new objects and JSON.
+#define QUORATE_OLD_DEFAULT(member, ...)                                                                     \
+  static decltype(member) quorate_old_default_##member() {                                                   \
+    return __VA_ARGS__;                                                                                      \
+  }
+
+/// The compiler names the values from -16 to 512, and the powers of two. A further argument, such as
+/// `{Colour::grey, "gray"}`, names another value, or keeps the name of one that was renamed or removed.
+#define QUORATE_ENUM(type, ...)                                                                              \
   template <class Inspector>                                                                                 \
   bool inspect(Inspector& f, type& x) { /* NOLINT(bugprone-macro-parentheses) */                             \
     return ::quorate::detail::inspect_enum(f, x);                                                            \
+  }                                                                                                          \
+  template <class = void>                                                                                    \
+  std::vector<::quorate::enum_name<type>> quorate_enum_names(std::type_identity<type>) {                     \
+    return {__VA_ARGS__};                                                                                    \
   }
 
 #define QUORATE_MESSAGES(...) QUORATE_MESSAGE_BLOCK(0, __VA_ARGS__)
@@ -71,12 +106,38 @@
 #define QUORATE_DETAIL_END_BLOCK
 #endif
 
+// NOLINTBEGIN(bugprone-macro-parentheses): `type` is a type
 #define QUORATE_DETAIL_INSPECT(lists_all, type, ...)                                                         \
+  template <class QuorateSelf, class QuorateVisit>                                                           \
+  friend bool quorate_members(std::type_identity<type>, [[maybe_unused]] QuorateSelf& quorate_self,          \
+                              QuorateVisit quorate_visit) {                                                  \
+    return quorate_visit([]([[maybe_unused]] auto& quorate_rules) {                                          \
+      if constexpr (requires { QuorateSelf::quorate_defaults; })                                             \
+        quorate_rules.defaulted = QuorateSelf::quorate_defaults;                                             \
+      if constexpr (requires { QuorateSelf::quorate_retired; })                                              \
+        quorate_rules.retired.assign_range(QuorateSelf::quorate_retired);                                    \
+    } __VA_OPT__(, QUORATE_DETAIL_RESCAN(QUORATE_DETAIL_FIELDS(__VA_ARGS__))));                              \
+  }                                                                                                          \
+  template <class = void>                                                                                    \
+  friend type* quorate_list_owner(type* x) {                                                                 \
+    return x;                                                                                                \
+  }                                                                                                          \
   template <class Inspector>                                                                                 \
-  friend bool inspect(Inspector& f, type& x) { /* NOLINT(bugprone-macro-parentheses) */                      \
-    return ::quorate::detail::inspect_fields<lists_all>(                                                     \
-        f, x __VA_OPT__(, QUORATE_DETAIL_RESCAN(QUORATE_DETAIL_FIELDS(__VA_ARGS__))));                       \
+  friend std::conditional_t<std::is_same_v<Inspector, ::quorate::detail::list_owner_probe>,                  \
+                            std::type_identity<type>, bool>                                                  \
+  inspect(Inspector& f, type& x) {                                                                           \
+    return ::quorate::detail::inspect_fields<lists_all>(f, x);                                               \
   }
+// NOLINTEND(bugprone-macro-parentheses)
+#define QUORATE_DETAIL_MEMBER(name)                                                                          \
+  ::quorate::detail::listed_member(#name, quorate_self.name, []([[maybe_unused]] auto quorate_rules) {       \
+    if constexpr (requires { QuorateSelf::quorate_renamed_##name; })                                         \
+      quorate_rules.rename(QuorateSelf::quorate_renamed_##name);                                             \
+    if constexpr (requires { QuorateSelf::quorate_converted_##name(); })                                     \
+      quorate_rules.convert([] { return QuorateSelf::quorate_converted_##name(); });                         \
+    if constexpr (requires { QuorateSelf::quorate_old_default_##name(); })                                   \
+      quorate_rules.keep_old_default([] { return QuorateSelf::quorate_old_default_##name(); });              \
+  })
 #define QUORATE_DETAIL_TYPE_IDS(id, type, ...)                                                               \
   template <>                                                                                                \
   struct caf::type_id<type> {                                                                                \
@@ -89,7 +150,7 @@
   __VA_OPT__(QUORATE_DETAIL_TYPE_IDS_AGAIN QUORATE_DETAIL_CALL((id) + 1, __VA_ARGS__))
 #define QUORATE_DETAIL_TYPE_IDS_AGAIN() QUORATE_DETAIL_TYPE_IDS
 #define QUORATE_DETAIL_FIELDS(name, ...)                                                                     \
-  f.field(#name, x.name) __VA_OPT__(, QUORATE_DETAIL_FIELDS_AGAIN QUORATE_DETAIL_CALL(__VA_ARGS__))
+  QUORATE_DETAIL_MEMBER(name) __VA_OPT__(, QUORATE_DETAIL_FIELDS_AGAIN QUORATE_DETAIL_CALL(__VA_ARGS__))
 #define QUORATE_DETAIL_FIELDS_AGAIN() QUORATE_DETAIL_FIELDS
 #define QUORATE_DETAIL_CALL ()
 #define QUORATE_DETAIL_RESCAN(...)                                                                           \
@@ -102,42 +163,25 @@
   QUORATE_DETAIL_1(QUORATE_DETAIL_1(QUORATE_DETAIL_1(QUORATE_DETAIL_1(__VA_ARGS__))))
 #define QUORATE_DETAIL_1(...) __VA_ARGS__
 
+namespace quorate {
+
+/// A double that a client's JSON may also give as "Infinity", "-Infinity" or "NaN". It is stored like a double.
+struct extended_double {
+  double value = 0;
+
+  template <class Inspector>
+  friend bool inspect(Inspector& f, extended_double& x) {
+    if constexpr (std::is_same_v<Inspector, caf::deserializer>)
+      if (auto* in = dynamic_cast<detail::struct_source*>(&f))
+        return in->read_extended(x.value);
+    return f.apply(x.value);
+  }
+};
+
+}  // namespace quorate
+
 namespace quorate::detail {
 
-template <bool ListsAll, class Inspector, class Struct, class... Fields>
-bool inspect_fields(Inspector& f, Struct& x, Fields&&... fields) {
-  if constexpr (ListsAll)
-    check_all_listed<Struct, std::remove_pointer_t<decltype(fields.val)>...>();
-  if constexpr (!(check_value_type<Inspector, std::remove_pointer_t<decltype(fields.val)>>() && ...))
-    return false;
-  else if constexpr (std::is_same_v<Inspector, caf::deserializer>)
-    return f.begin_object(caf::type_id_or_invalid<Struct>(), caf::type_name_or_anonymous<Struct>()) &&
-           ((json_omits(f, fields.field_name) || fields(f) || keeps_default(f, fields.field_name)) && ...) &&
-           f.end_object();
-  else
-    return f.object(x).fields(std::forward<Fields>(fields)...);
-}
-
-template <class Inspector, class Enum>
-bool inspect_enum(Inspector& f, Enum& x) {
-  using underlying = std::underlying_type_t<Enum>;
-  // The signedness of char depends on the platform.
-  using number = std::conditional_t<std::is_same_v<underlying, char>, unsigned char, underlying>;
-  auto value = static_cast<number>(x);
-  if (!f.apply(value))
-    return false;
-  if constexpr (Inspector::is_loading)
-    x = static_cast<Enum>(value);
-  return true;
-}
-
-template <class... Messages>
-struct message_list {};
-
-template <int Number>
-struct message_block;
-
-inline constexpr int message_blocks_max = 16;
 inline constexpr int message_block_size = 256;
 
 [[nodiscard]] constexpr caf::type_id_t first_type_id(int block) {
@@ -151,15 +195,21 @@ inline const bool builtin_types_registered = register_builtin_types();
 /// Ends the program with a message if the block was registered with other types.
 void register_types(int block, std::initializer_list<caf::detail::meta_object> types) noexcept;
 
+/// A type without an encoding gets one error, instead of one for each of CAF's inspectors.
+template <class Message>
+caf::detail::meta_object meta_object_of() {
+  if constexpr (check_value_type<caf::serializer, Message>())
+    return caf::detail::make_meta_object<Message>(caf::type_name_v<Message>);
+  else
+    return {};
+}
+
 template <class... Messages>
 bool register_block(int block, message_list<Messages...>) noexcept {
   static_assert(sizeof...(Messages) <= message_block_size, "quorate: a message block holds 256 types");
-  register_types(block, {caf::detail::make_meta_object<Messages>(caf::type_name_v<Messages>)...});
+  register_types(block, {meta_object_of<Messages>()...});
   return true;
 }
-
-/// The deterministic wire format, or the text format.
-[[nodiscard]] std::string inspected_bytes(const google::protobuf::Message& message, bool as_text);
 
 }  // namespace quorate::detail
 
@@ -168,9 +218,13 @@ namespace caf {
 /// Lets CAF carry any Protobuf message. An overload for the concrete type takes precedence.
 template <class Inspector>
 bool inspect(Inspector& f, google::protobuf::Message& message) {
-  if constexpr (requires { quorate::detail::inspect_as_json(f, message); })
-    if (const auto converted = quorate::detail::inspect_as_json(f, message))
-      return *converted;
+  if constexpr (std::is_same_v<Inspector, caf::serializer>) {
+    if (auto* out = dynamic_cast<quorate::detail::struct_sink*>(&f))
+      return out->write_message(message);
+  } else if constexpr (std::is_same_v<Inspector, caf::deserializer>) {
+    if (auto* in = dynamic_cast<quorate::detail::struct_source*>(&f))
+      return in->read_message(message);
+  }
   std::string bytes;
   if constexpr (Inspector::is_loading) {
     return f.apply(bytes) && message.ParseFromString(bytes);

@@ -112,16 +112,21 @@ void add_pool_message(pool_definition& pool, std::type_identity<caf::result<Resp
   handler.response_type = describe<Response>();
   if constexpr (protobuf_message<Message>)
     handler.prototype = &Message::default_instance();
-  if constexpr (has_pool_key<Pool, Message>)
+  if constexpr (has_pool_key<Pool, Message>) {
     handler.key_of = [](std::string_view bytes) {
       const auto message = decode_compatible<Message>(bytes);
       return message ? message_key<Pool>(*message) : std::nullopt;
     };
+    handler.key_of_object = [](const void* message) {
+      return message_key<Pool>(*static_cast<const Message*>(message));
+    };
+    handler.message_shape = type_of<Message>;
+  }
   if (is_idempotent<Pool, Message>)
     pool.idempotent.push_back(handler.name);
 
   const auto decode = [](const actor_envelope& call) {
-    auto message = decode_compatible<Message>(call.message);
+    auto message = decode_compatible<Message>(call.message, known_fields_only);
     // The grants were checked against the call's key. A call without one needed them for all keys.
     const auto is_valid = message && (!call.key || message_key<Pool>(*message) == call.key);
     return is_valid ? caf::make_message(std::move(*message)) : caf::message{};

@@ -56,7 +56,7 @@ struct pool_handle<Pool, caf::typed_actor<caf::result<Responses>(Messages)...>> 
   static actor_request encode(const std::string& pool, const Message& message) {
     const auto name = cached_message_name<Message>();
     const auto key = message_key<Pool>(message);
-    return make_actor_request({pool, name, key, encode_value(message)}, false);
+    return make_actor_request({pool, name, key, encode_for_any_release(message)}, false);
   }
 
   static std::vector<handle_operation> operations(const std::string& pool) {
@@ -71,8 +71,8 @@ struct pool_handle<Pool, caf::typed_actor<caf::result<Responses>(Messages)...>> 
   static handle_operation broadcast_operation(const std::string& pool) {
     return {caf::type_id_v<Message>,
             [pool](const caf::message& m) {
-              return make_broadcast(pool, cached_message_name<Message>(), encode_value(m.get_as<Message>(0)),
-                                    m);
+              return make_broadcast(pool, cached_message_name<Message>(),
+                                    encode_for_any_release(m.get_as<Message>(0)), m);
             },
             [](const completed_request& done) { return decode_broadcast(done, &decode<Response>); },
             is_idempotent<Pool, Message>};

@@ -7,13 +7,14 @@
 //     static std::string key(const Add& add);                       // optional, per message type
 //     static bool frees_space(const Reset& reset);                  // optional, per command type
 //     static constexpr std::uint32_t version = 1;                   // optional, see state::version
-//     static constexpr std::string_view keyspace = "pages";         // optional: it runs only there; "" is group 0
+//     static constexpr std::string_view keyspace = "pages";         // optional: it runs there, and not in group 0
+//     static constexpr bool in_every_keyspace = true;               // instead: each keyspace has its own instance
 //     using internal = quorate::messages<Expire>;                   // optional: only timers and actors send these
 //     using asked = quorate::messages<Get>;                         // optional: queries for state::ask
 //     using split = quorate::split_rules<...>;                      // optional: see quorate/split.hpp
 //     using stored = quorate::stored_types<...>;                    // optional: see quorate/stored.hpp
 //   };
-//   auto visits = quorate::replicate<counter, Add, Get>("visits");
+//   auto visits = quorate::replicate<counter>("visits");
 //
 // Handlers run on every node and on several threads, so they are const and keep all data in `state`. A
 // command must be deterministic: no clock or randomness but those of `state`, no I/O, and no iteration over a hash table or a
@@ -48,11 +49,6 @@
 namespace quorate {
 
 namespace detail {
-// Defined in quorate/messages.hpp.
-template <class... Messages>
-struct message_list;
-template <int Number>
-struct message_block;
 
 /// Whether Message is a client's command that no shard of the class's keyspace would accept.
 template <class Class, class Message>
@@ -75,7 +71,8 @@ template <class Class, class Message>
   static_assert(handles<Class, Message>, "quorate: the actor has no `on(const Message&, state&) const`");
   const auto name = detail::cached_message_name<Message>();
   const auto key = message_key<Class>(message);
-  return make_actor_request({actor, name, key, encode_value(message)}, handles_query<Class, Message>);
+  return make_actor_request({actor, name, key, detail::encode_for_any_release(message)},
+                            handles_query<Class, Message>);
 }
 
 /// The result of `replicate`. It converts to `replicated_actor`, which has no template arguments.
@@ -85,19 +82,21 @@ public:
   using actor_class = Class;
 
   replicated(std::string actor_name, Class instance) : replicated_actor{std::move(actor_name)} {
+    detail::check_declarations<Class>();
     if constexpr (requires { std::uint32_t{Class::version}; })
       version = Class::version;
     const auto shared = std::make_shared<const Class>(std::move(instance));
     keyspace = keyspace_of_actor<Class>();
     splits = detail::declared_list<split_rules, detail::split_member, Class>().rules();
-    stored = detail::declared_list<stored_types, detail::stored_member, Class>().describe();
+    is_in_every_keyspace = quorate::is_in_every_keyspace<Class>;
+    detail::declared_list<stored_types, detail::stored_member, Class>().add_to(*this);
     (add_unless_internal<Messages>(shared), ...);
     add_internal(shared, detail::member_messages<detail::internal_member, Class>{});
     add_asked(shared, detail::member_messages<detail::asked_member, Class>{});
     [&]<int... Block>(std::integer_sequence<int, Block...>) {
       (add_returns_of_block<Block>(shared), ...);
     }
-    (std::make_integer_sequence<int, 16>{});
+    (std::make_integer_sequence<int, detail::message_blocks_max>{});
   }
 
 private:
@@ -215,10 +214,16 @@ private:
         handler.message_type = detail::describe<Message>();
         handler.response_type = detail::describe<response_t<Class, Message>>();
       }
-      if constexpr (requires(const Message& message) { Class::key(message); })
+      handler.message_shape = detail::type_of<Message>;
+      handler.response_shape = detail::type_of<response_t<Class, Message>>;
+      if constexpr (requires(const Message& message) { Class::key(message); }) {
         handler.key_of = [](std::string_view bytes) {
           return inspect_message<Message>(bytes, message_key<Class, Message>);
         };
+        handler.key_of_object = [](const void* message) {
+          return message_key<Class>(*static_cast<const Message*>(message));
+        };
+      }
       if constexpr (requires(const Message& message) { Class::frees_space(message); })
         handler.frees_space = [](std::string_view bytes) {
           return inspect_message<Message>(
@@ -243,7 +248,9 @@ private:
 
   template <class Message>
   static std::optional<std::string> run(const Class& instance, const handler_call& call) {
-    const auto message = detail::decode_compatible<Message>(call.message, {allows_missing_fields(call)});
+    const auto message = detail::decode_compatible<Message>(
+        call.message,
+        {allows_missing_fields(call), call.fault, level_of(call) >= schema_level, call.fault != nullptr});
     // The grants were checked against the request's key. A request without one needed them for all keys.
     if (!message || (call.key && !call.is_local && message_key<Class>(*message) != call.key))
       return std::nullopt;
@@ -260,14 +267,21 @@ private:
   }
 };
 
-/// Defines the actor `name`, which handles the listed message types with `instance`. The name identifies the
-/// actor and its state in the cluster: 1 to 64 letters, digits, '-', '_' and '.', starting with a letter or a
-/// digit. One class may be replicated under several names. Members of `instance` are constant configuration,
-/// and must be equal on all nodes. The order of the messages does not matter.
+/// Defines the actor `name`, which handles the listed message types with `instance`. Without a list, it handles those of
+/// QUORATE_MESSAGES for which Class has an `on`. The name identifies the actor and its state in the cluster: 1 to 64 letters,
+/// digits, '-', '_' and '.', starting with a letter or a digit. One class may be replicated under several names. Members of
+/// `instance` are constant configuration, and must be equal on all nodes. The order of the messages does not matter.
 template <class Class, class... Messages>
-[[nodiscard]] replicated<Class, Messages...> replicate(std::string name, Class instance = {}) {
-  static_assert(sizeof...(Messages) > 0, "quorate: list the actor's messages: replicate<Class, Messages...>");
-  return {std::move(name), std::move(instance)};
+[[nodiscard]] auto replicate(std::string name, Class instance = {}) {
+  if constexpr (sizeof...(Messages) > 0) {
+    return replicated<Class, Messages...>{std::move(name), std::move(instance)};
+  } else {
+    return [&]<class... Found>(detail::message_list<Found...>) {
+      static_assert(sizeof...(Found) > 0,
+                    "quorate: QUORATE_MESSAGES lists no message that this class handles");
+      return replicated<Class, Found...>{std::move(name), std::move(instance)};
+    }(detail::declared_messages<Class>());
+  }
 }
 
 }  // namespace quorate

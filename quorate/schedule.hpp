@@ -32,6 +32,7 @@ struct schedule_rule {
   std::string last_failure = {};  ///< the schedule keeps schedule_status::last_failure here
   QUORATE_FIELDS(schedule_rule, name, cron, every_ms, overlap, missed, paused, argument, after_ms,
                  last_failure)
+  QUORATE_DEFAULTS(cron, every_ms, overlap, missed, paused, argument, after_ms, last_failure)
 };
 
 /// Replaces the rule of the schedule with this name. The response is its new `schedule_status`.

@@ -6,7 +6,7 @@
 //                                        quorate::split_first<"totals">>;
 //   };
 //
-// Entities, timers, messages, events and workflows need no rule. A shard is not divided while it stores a map or value
+// Entities, timers, messages, events and workflows need no rule. In a keyspace, a handler cannot write a map or value
 // that has none. A rule can be added at any time. Once all members' programs have it, it cannot be changed or removed.
 #pragma once
 
@@ -27,7 +27,8 @@ template <std::size_t Size>
 struct collection_name {
   // NOLINTNEXTLINE(google-explicit-constructor,modernize-avoid-c-arrays): it converts a literal
   constexpr collection_name(const char (&literal)[Size]) { std::copy_n(literal, Size, bytes.begin()); }
-  [[nodiscard]] std::string text() const { return {bytes.data(), Size - 1}; }
+  [[nodiscard]] constexpr std::string_view view() const { return {bytes.data(), Size - 1}; }
+  [[nodiscard]] std::string text() const { return std::string{view()}; }
 
   std::array<char, Size> bytes{};
 };
@@ -35,7 +36,7 @@ struct collection_name {
 }  // namespace detail
 
 /// Each entry of the map goes to the shard of its key. That key, or the first element of its tuple, must be the key of
-/// the messages that use the entry. Key is its type.
+/// the messages that use the entry; any other is rejected. Key is its type.
 template <detail::collection_name Name, class Key = std::string>
 struct split_by_key {
   static_assert(std::same_as<Key, std::string> || std::integral<Key>,

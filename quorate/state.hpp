@@ -9,16 +9,17 @@
 // if it throws. A query sees one consistent snapshot. Each actor has its own names, and a map or value that
 // was never written is empty. The objects below are valid only until the handler returns.
 //
-// Values are the types of quorate/codec.hpp. Reading data that cannot be decoded as the requested type throws
-// std::runtime_error, which rejects the message.
+// Values are the types of quorate/codec.hpp. A group records the type of each name at its first write. Using the name with a
+// type that would misread that data throws std::runtime_error, which rejects the message. In a keyspace, so does writing to
+// one of the actor's own maps or values without a rule of quorate/split.hpp, or using another key's entries.
 #pragma once
 
 #include "quorate/actor_traits.hpp"
 #include "quorate/codec.hpp"
-#include "runtime/framework/replicated/collection.hpp"
 #include "runtime/framework/replicated/event_types.hpp"
 #include "runtime/framework/replicated/handler_effects.hpp"
 #include "runtime/framework/replicated/ordered_keys.hpp"
+#include "runtime/framework/replicated/typed_collection.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -45,8 +46,36 @@ Value decode_or_throw(std::string_view bytes, std::string_view what, bool allows
 
 template <class Class, class Message>
 [[nodiscard]] outgoing_message message_for(std::string_view actor, const Message& message) {
-  return {message_name<Message>(), encode_value(message), actor, message_key<Class>(message),
-          keyspace_of_actor<Class>()};
+  return {message_name<Message>(),     encode_value(message),      actor,
+          message_key<Class>(message), keyspace_of_actor<Class>(), is_in_every_keyspace<Class>};
+}
+
+template <class Event>
+[[nodiscard]] outgoing_message message_for_event(const Event& event) {
+  static_cast<void>(is_event_type<&message_name<Event>>);
+  return {
+      .type = message_name<Event>(), .body = encode_value(event), .event_type = recorded_event_type<Event>()};
+}
+
+/// A single value is stored like a map with this key.
+using no_key = std::tuple<>;
+
+template <class Key, shape_function Value>
+inline constexpr shape_function collection_shape = map_shape_of<Key, Value>;
+template <shape_function Value>
+inline constexpr shape_function collection_shape<no_key, Value> = Value;
+
+template <class Value>
+[[nodiscard]] std::string source_name_of() {
+  return source_name(typeid(Value));
+}
+
+/// Also adds Value to the program's schema, so that a node refuses a changed struct before any handler uses it.
+template <class Key, class Value>
+type_getter collection_type() {
+  if constexpr (!std::is_arithmetic_v<Value> && !std::is_same_v<Value, std::string>)
+    static_cast<void>(is_program_type<false, source_name_of<Value>, type_of<Value>>);
+  return type_with_shape<collection_shape<Key, checked_shape_of<Value>()>>;
 }
 
 }  // namespace detail
@@ -67,17 +96,18 @@ class const_state_map {
 public:
   using entries = std::vector<std::pair<Key, Value>>;
 
-  explicit const_state_map(detail::collection rows) : rows_(std::move(rows)) {}
+  explicit const_state_map(detail::collection rows)
+      : rows_(std::move(rows), detail::collection_type<Key, Value>(), !std::is_same_v<Key, detail::no_key>) {}
 
   [[nodiscard]] std::optional<Value> get(const Key& key) const {
-    const auto bytes = rows_.get(encoded(key));
+    auto bytes = rows_.get(encoded(key));
     return bytes ? std::optional<Value>{std::in_place, decoded(key, *bytes)} : std::nullopt;
   }
   [[nodiscard]] Value get_or(const Key& key, Value fallback = {}) const {
     return get(key).value_or(std::move(fallback));
   }
   [[nodiscard]] bool contains(const Key& key) const { return rows_.get(encoded(key)).has_value(); }
-  [[nodiscard]] bool empty() const { return rows_.scan({}, {}, {}, 1, false).empty(); }
+  [[nodiscard]] bool empty() const { return rows_.rows().scan({}, {}, {}, 1, false).empty(); }
 
   /// Returns a copy of the selected entries, so the map may be changed while you iterate over them.
   [[nodiscard]] entries scan(const scan_options<Key>& options = {}) const { return select({}, options); }
@@ -106,14 +136,17 @@ protected:
     return bytes;
   }
 
-  detail::collection rows_;
+  detail::typed_collection rows_;
 
 private:
-  [[nodiscard]] Value decoded(const Key& key, std::string_view bytes) const {
+  [[nodiscard]] Value decoded(const Key& key, std::string& bytes) const {
     std::string cause;
-    auto value = detail::decode_compatible<Value>(bytes, {allows_missing_fields(rows_.call()), &cause});
+    auto value =
+        rows_.current_form(bytes, cause)
+            ? detail::decode_compatible<Value>(bytes, {allows_missing_fields(rows_.rows().call()), &cause})
+            : std::nullopt;
     if (!value)
-      rows_.throw_wrong_type(detail::key_text(key), cause);
+      rows_.rows().throw_wrong_type(detail::key_text(key), cause);
     return std::move(*value);
   }
 
@@ -121,13 +154,12 @@ private:
     const auto from = options.from ? encoded(*options.from) : std::string{};
     const auto to = options.to ? std::optional{encoded(*options.to)} : std::nullopt;
     entries found;
-    for (const auto& [key_bytes, value_bytes] :
-         rows_.scan(prefix, from, to, options.limit, options.reverse)) {
+    for (auto& [key_bytes, value_bytes] : rows_.scan(prefix, from, to, options.limit, options.reverse)) {
       std::string_view rest = key_bytes;
       Key key{};
       detail::take_key(rest, key);
       if (!rest.empty())
-        rows_.throw_wrong_type();
+        rows_.rows().throw_wrong_type();
       auto value = decoded(key, value_bytes);
       found.emplace_back(std::move(key), std::move(value));
     }
@@ -164,7 +196,7 @@ public:
   [[nodiscard]] bool has_value() const { return entry_.contains({}); }
 
 protected:
-  state_map<std::tuple<>, Value> entry_;
+  state_map<detail::no_key, Value> entry_;
 };
 
 /// Read and write access to a single value.
@@ -320,7 +352,8 @@ public:
   /// Returns whether the current key had a timer of this name. One that has failed counts, and its dead letter is deleted.
   bool cancel(std::string_view name) { return effects_of(call_).cancel(call_, name); }
 
-  /// Sends `message` to the actor of this name, which is a Class: in `Class::keyspace`, or else in the sender's keyspace.
+  /// Sends `message` to the actor of this name, which is a Class: in `Class::keyspace`, or else in group 0. A class
+  /// that is `in_every_keyspace` gets it in the sender's.
   /// It takes effect exactly once, after this group's earlier messages to the same key. Its response is dropped. See
   /// `undelivered` for a message that is rejected. A client's command gets `overloaded` if 100,000 messages or 64 MiB wait.
   template <class Class, class Message>
@@ -349,8 +382,7 @@ public:
   /// command gets `overloaded` if a consumer is a million events or 1 GiB behind.
   template <class Event>
   void publish(const Event& event) {
-    static_cast<void>(is_event_type<&message_name<Event>>);
-    effects_of(call_).publish(call_, {message_name<Event>(), encode_value(event)});
+    effects_of(call_).publish(call_, detail::message_for_event(event));
   }
 
   /// Rejects the message if this entity has seen a higher token of the singleton `name`, and otherwise remembers `token`

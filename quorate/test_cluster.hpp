@@ -183,12 +183,12 @@ public:
   /// which group 0 enables their versions, and then lets one shard after the other follow, in an order that the seed decides.
   /// `after_step` is called after each node and shard; send requests there. Messages to a shard that has not followed wait,
   /// so do not call `run_until_idle` or `skip` in it. Throws std::runtime_error if a shard does not follow, or
-  /// if a workflow replays one of its unfinished runs differently. A changed message only prints a warning.
+  /// if a workflow replays one of its unfinished runs differently.
   void upgrade(
       const std::vector<replicated_actor>& actors, const std::function<void()>& after_step = [] {});
   /// Rolls out a release that may change results without a new version. It stops one node after the other, starts it with these
   /// actors and waits until it has caught up. `after_step` is called after each; send requests there. Throws std::runtime_error
-  /// if a node does not catch up.
+  /// if a node does not catch up, or refuses the release because it would misread stored data.
   void roll_out(
       const std::vector<replicated_actor>& actors, const std::function<void()>& after_step = [] {});
 

@@ -77,7 +77,7 @@ namespace detail {
 
 template <class Flow, class... Signals>
 replicated_actor define_workflow(std::string name, Flow instance, messages<Signals...>,
-                                 bool needs_admin = false) {
+                                 bool is_schedule = false) {
   using input = input_t<Flow>;
   using result = result_t<Flow>;
   static_assert(
@@ -90,7 +90,7 @@ replicated_actor define_workflow(std::string name, Flow instance, messages<Signa
                 "quorate: a workflow's input cannot be one of its signals");
   const auto run = [instance](std::string_view bytes, flow_steps& steps) {
     const auto given = decode_or_throw<input>(bytes, "the stored input", steps.allows_missing_fields());
-    flow own{steps};
+    typename run_signature<decltype(&Flow::run)>::steps own{steps};
     if constexpr (std::is_void_v<result>) {
       instance.run(given, own);
       return std::string{};
@@ -101,11 +101,16 @@ replicated_actor define_workflow(std::string name, Flow instance, messages<Signa
   const auto definition = std::make_shared<workflow_definition>(workflow_definition{
       message_name<input>(), result_name<result>(), {message_name<sent_signal_t<Signals>>()...}, run});
   (add_response_type<Signals>(*definition), ...);
-  definition->needs_admin = needs_admin;
+  definition->needs_admin = is_schedule;
+  definition->accepts_changed_messages = is_schedule;
+  definition->knows_input = [](std::string_view bytes) {
+    return decode_compatible<input>(bytes, known_fields_only).has_value();
+  };
   replicated_actor actor =  // NOLINT(cppcoreguidelines-slicing): the derived class has no data
       replicate<workflow<Flow>, input, sent_signal_t<Signals>...>(std::move(name),
                                                                   {std::move(instance), definition});
   definition->key_of_input = actor.find(definition->input_type)->key_of;
+  actor.result_shape = type_of<result>;
   static_cast<void>(is_event_type<&run_ended_name>);
   add_workflow_handlers(actor, definition);
   return actor;

@@ -186,8 +186,11 @@ std::vector<handle_operation> detail::with_run_operations(std::vector<handle_ope
   const auto with_reason = [](const auto& message) { return control_with(message.reason); };
   operations.push_back(run_operation<cancel_run>(name, names::cancel, with_reason));
   operations.push_back(run_operation<terminate_run>(name, names::terminate, with_reason));
-  operations.push_back(run_operation<retry_run>(
-      name, names::retry, [](const retry_run& message) { return control_with({}, message.resend); }));
+  operations.push_back(run_operation<retry_run>(name, names::retry, [](const retry_run& message) {
+    auto control = control_with({}, message.resend);
+    control.set_accept_changes(message.accept_changes);
+    return control;
+  }));
   const auto encode_erase = [name](const caf::message& content) {
     return detail::apply_options(erase_run_request(name, content.get_as<erase_run>(0).key), content);
   };

@@ -75,7 +75,7 @@ struct run_info {
 ///   cluster.call(carts, AddItem{"c1", "lamp"}, {.start = quorate::start_with(OpenCart{"c1"})});
 template <class Input>
 [[nodiscard]] run_start start_with(const Input& input) {
-  return {message_name<Input>(), encode_value(input)};
+  return {message_name<Input>(), detail::encode_for_any_release(input)};
 }
 
 // These two need `read` for the key. If it has no run, they are rejected with the cause "not_found".
@@ -101,6 +101,7 @@ struct cancel_run {
 struct retry_run {
   std::string key;
   bool resend = false;  ///< also repeats the open questions and tasks, which may then take effect twice
+  bool accept_changes = false;  ///< keeps the results of recorded steps that now send other messages
 };
 /// Ends the run without calling its function again. It needs `admin`.
 struct terminate_run {

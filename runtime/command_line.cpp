@@ -167,6 +167,10 @@ void declare_options(CLI::App& app) {
          "data directory is in EPOCH, unless a majority runs; other nodes follow NODE");
   flag("--check-config", "Check the config file and its certificates, and exit without starting or\n"
                          "writing anything; needs only --config-file");
+  flag("--print-schema", "Print the types of this program's actors as JSON and exit; takes no other option");
+  option("--check-schema", "FILE",
+         "Exit with 2 if this program would misread the data of the schema in FILE, from\n"
+         "--print-schema or quorate schema show; takes no other option");
   flag("--show", "Print a summary of the data directory and exit; use with --data-dir only");
   flag("--force-new-epoch", "Recover from the permanent loss of a majority by making this node the only\n"
                             "member; asks for confirmation; use with --data-dir only");
@@ -312,6 +316,13 @@ std::variant<options, help_text, failure> parse_command_line(std::span<const cha
     if (values.size() != 2 || !values.contains("--data-dir"))
       return wrong(std::string{flag} + " requires --data-dir and accepts no other option");
     out.data_dir = values["--data-dir"];
+    return out;
+  }
+  if (values.contains("--print-schema") || values.contains("--check-schema")) {
+    if (values.size() != 1)
+      return wrong("--print-schema and --check-schema accept no other option");
+    out.what = values.contains("--print-schema") ? options::task::print_schema : options::task::check_schema;
+    out.schema_file = values["--check-schema"];
     return out;
   }
   out.only_checks = values.contains("--check-config");

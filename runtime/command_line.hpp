@@ -31,6 +31,8 @@ struct options {
     force,           ///< have the cluster go on with this disk alone, and end
     accept_replay,   ///< let the next start replay the log unchecked, and end
     recover_access,  ///< get an administrator's token from the running node, and end
+    print_schema,
+    check_schema,
   };
   task what = task::run;
   std::string restore = {};  ///< a snapshot's file to begin with; empty: none
@@ -47,6 +49,7 @@ struct options {
   bool restore_without_keyspaces = false;
   bool only_checks = false;  ///< with `task::run`: --check-config; `node` and `data_dir` may then be empty
   std::string join_token_file = {};
+  std::string schema_file = {};
 };
 
 /// Asked for: to be printed on stdout, and nothing else to be done.

@@ -12,6 +12,8 @@
 #include "runtime/config_check.hpp"
 #include "runtime/etcd/node/etcd_command.hpp"
 #include "runtime/etcd/node/etcd_module.hpp"
+#include "runtime/framework/host/program_schema.hpp"
+#include "runtime/framework/schema/schema_json.hpp"
 #include "runtime/machines/actor_machine.hpp"
 #include "runtime/machines/plain_map.hpp"
 #include "runtime/node/setup/pools_of_spec.hpp"
@@ -33,7 +35,9 @@
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
+#include <fstream>
 #include <mutex>
+#include <sstream>
 
 namespace quorate {
 
@@ -406,6 +410,23 @@ int check_and_run(const options& opts, cluster_spec& spec,
   return run(opts, spec, etcd);
 }
 
+int run_schema_task(const options& opts) {
+  const auto actors = actors_of_program();
+  const program_schema own{actors};
+  if (opts.what == options::task::print_schema)
+    return print_help({schema_to_json(own.parts())});
+  std::ostringstream text;
+  text << std::ifstream{opts.schema_file, std::ios::binary}.rdbuf();
+  const auto saved =
+      text ? schema_from_json(text.view()) : std::unexpected{std::string{"is empty, or cannot be read"}};
+  if (!saved || saved->parts().empty())
+    return fail({errc::bad_config, "--check-schema: " + quorate::quoted(opts.schema_file) + " " +
+                                       saved.error_or("has no parts")});
+  if (const auto conflict = own.check(*saved).or_else([&] { return own.check_successor(*saved); }))
+    return fail(*conflict);
+  return print_help({"this program can read the data of " + quorate::quoted(opts.schema_file) + "\n"});
+}
+
 int run_as_etcd(std::span<const std::string> arguments) {
   auto prepared = prepare_etcd_start(arguments);
   if (const auto* help = std::get_if<help_text>(&prepared))
@@ -428,6 +449,8 @@ int run_command(int argc, const char* const* argv) {
   if (const auto* failed = std::get_if<failure>(&parsed))
     return fail(*failed);
   const auto& opts = std::get<options>(parsed);
+  if (opts.what == options::task::print_schema || opts.what == options::task::check_schema)
+    return run_schema_task(opts);
   if (opts.what != options::task::run) {
     silence_protobuf_log();
     if (const auto failed = run_offline(opts))

@@ -57,6 +57,9 @@ target_link_libraries(global_client PRIVATE quorate::core OpenSSL::SSL)
 quorate_compile_quickly(host_program global_client)
 add_dependencies(api_test node_runtime quorate_command host_program global_client)
 
+# Releases that change types, and where an actor's data is.
+quorate_test(schema quorate::testing_core)
+
 # Questions, callers and workflows, on the deterministic coordinator.
 quorate_test(workflows quorate::testing_core)
 

@@ -106,6 +106,7 @@ void add_actor_commands(command& root) {
        text_value("--key", "Print only the events of this key"),
        number_value("--from", "Start at this position; 0 is the oldest retained (default: the next event)")},
       run_actor_events);
+  add_move_command(actor);
   add_effect_commands(actor);
 }
 

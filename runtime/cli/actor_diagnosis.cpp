@@ -54,12 +54,24 @@ public:
       add("actor_placement", actor.get<std::string>(), 0,
           place_ + " holds data of the actor " + actor.get<std::string>() +
               ", whose class names another keyspace",
-          "Read it through a handle for that group, move it, and clear it there.", true);
+          keyspace_.empty() ? "Run quorate actor move " + actor.get<std::string>() + " with that keyspace."
+                            : "Read it through a handle for that group, move it, and clear it there.",
+          true);
     for (const auto& actor : list_of(group_, "unbound"))
       add("actor_placement", actor.get<std::string>(), 0,
-          "the actor " + actor.get<std::string>() + " has no keyspace, so messages from " + place_ +
-              " reach a second instance in that keyspace, not the one in group 0",
-          "Give its class a keyspace: this one to keep that instance, or an empty name for group 0.", true);
+          "the actor " + actor.get<std::string>() + " has no keyspace, but a second instance in " + place_ +
+              ", besides the one in group 0",
+          "Give its class `keyspace`: this one to keep that instance, or an empty name for group 0. To keep "
+          "both, "
+          "give it `in_every_keyspace`.",
+          false);
+    for (const auto& name : list_of(group_, "without_rule"))
+      add("actor_placement", "rule/" + name.get<std::string>(), 0,
+          "the actor " + name.get<std::string>() + " has a map or value without a split rule in " + place_ +
+              ", which its handlers cannot write from feature level 10 on",
+          "Declare a rule in its class's `split`. First see " +
+              command("misplaced " + name.get<std::string>()) + ".",
+          false);
     return std::move(symptoms_);
   }
 
@@ -89,6 +101,12 @@ private:
     if (age <= delay_ms_max_ && !is_full)
       return;
     const auto is_local = message.value("local", false);
+    if (group_.value("isolated", false) && text_of(message, "keyspace") != keyspace_)
+      return add("actor_isolated", "", age,
+                 place_ + " is a restored copy, so its messages to other keyspaces wait",
+                 "If it replaces its original, run " + command("connect") + ". Otherwise delete them; see " +
+                     command("outbox") + ".",
+                 true);
     const auto actor = text_of(message, "actor");
     const auto target =
         text_of(message, "keyspace").empty() ? "group 0" : "keyspace " + text_of(message, "keyspace");

@@ -129,6 +129,8 @@ void add_entity_commands(command& root);
 void add_workflow_commands(command& root);
 void add_pool_commands(command& root);
 void add_program_commands(command& root);
+void add_schema_commands(command& root);
+void add_move_command(command& actor);
 void add_lease_commands(command& root);
 void add_keyspace_commands(command& root);
 void add_cluster_commands(command& root);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The subcommands of `quorate actor` for timers, messages, dead letters and consumers.
 #include "runtime/cli/actor_scopes.hpp"
+#include "runtime/cli/group_repairs.hpp"
 #include "runtime/cli/output.hpp"
-#include "runtime/cli/split_following.hpp"
 #include "runtime/cli/verbs.hpp"
 
 #include <nlohmann/json.hpp>
@@ -19,15 +19,6 @@ struct effect_column {
   std::string_view field;
   bool optional = false;  ///< shown only if an entry has a value
 };
-
-/// Returns the objects of a keyspace's shards, or the one of group 0.
-std::vector<nlohmann::json> groups_in(const std::string& response) {
-  const auto body = parse_object(response);
-  if (!body.contains("shards"))
-    return std::vector<nlohmann::json>(1, body);
-  const auto& shards = list_of(body, "shards");
-  return std::vector<nlohmann::json>(shards.begin(), shards.end());
-}
 
 std::string effect_cell(const nlohmann::json& object, std::string_view field) {
   const std::string name{field};
@@ -57,21 +48,6 @@ table effect_table(std::span<const effect_column> columns, const std::vector<nlo
       rows[i + 1].push_back(effect_cell(entries[i], column.field));
   }
   return rows;
-}
-
-/// Returns the settings for the group that one of the `count` results of `groups_in` describes.
-common settings_for_group(common settings, const nlohmann::json& group, std::size_t count) {
-  if (group.contains("shard") && settings.shard.empty()) {
-    settings.shard = group["shard"].dump();
-    settings.shards = std::to_string(count);
-  }
-  return settings;
-}
-
-/// Appends a parameter, also if its value is empty: that is a valid key or name.
-std::string with_parameter(const std::string& target, const std::string& name, const std::string& value) {
-  const auto pair = value.empty() ? name + "=" : parameters({{name, value}}).substr(1);
-  return target + (target.contains('?') ? '&' : '?') + pair;
 }
 
 std::string with_filters(const invocation& args, std::string target) {
@@ -218,6 +194,11 @@ int run_list_dead_letters(const invocation& args) {
   return list_effects_in(args, "dead_letters", columns);
 }
 
+int run_list_misplaced(const invocation& args) {
+  constexpr auto columns = std::to_array<effect_column>({{"SHARD", "shard"}, {"MAP", "map"}, {"KEY", "key"}});
+  return list_effects_in(args, "misplaced", columns);
+}
+
 int run_list_consumers(const invocation& args) {
   constexpr auto columns = std::to_array<effect_column>({{"SHARD", "shard"},
                                                          {"ACTOR", "actor"},
@@ -228,44 +209,6 @@ int run_list_consumers(const invocation& args) {
                                                          {"WAITING SINCE", "waiting_since_ms"},
                                                          {"TYPES", "types"}});
   return list_effects_in(args, "consumers", columns);
-}
-
-/// Repeats the request until the group is done. Adds the number of changed entries to `count`.
-void add_repairs(endpoints& to, const common& group, const std::string& method, const std::string& target,
-                 std::uint64_t& count) {
-  for (auto step = target;;) {
-    const auto result = parse_object(ask(to, {method, group.scoped(step)}).body);
-    count += result.value("count", std::uint64_t{0});
-    if (!result.contains("next"))
-      return;
-    step = with_parameter(with_parameter(target, "from", result["next"].dump()), "before",
-                          result["before"].dump());
-  }
-}
-
-std::uint64_t repair_group(endpoints& to, const common& group, const std::string& method,
-                           const std::string& target) {
-  std::uint64_t count = 0;
-  add_repairs(to, group, method, target, count);
-  return count;
-}
-
-/// The same for --shard, or else for each shard of the keyspace in which the backlog's field `needed`, if any, is not 0.
-std::uint64_t repair_groups(const common& settings, const std::string& method, const std::string& target,
-                            const std::string& needed) {
-  auto to = settings.cluster();
-  std::uint64_t count = 0;
-  const auto groups = groups_in(ask(to, {"GET", settings.scoped("/actors/backlog")}).body);
-  for (const auto& group : groups)
-    if (needed.empty() || group.value(needed, std::uint64_t{0}) > 0)
-      follow_splits(settings_for_group(settings, group, groups.size()),
-                    [&](const common& shard) { add_repairs(to, shard, method, target, count); });
-  return count;
-}
-
-int print_repaired(const invocation& args, std::uint64_t count) {
-  print(args.as_json() ? nlohmann::json{{"count", count}}.dump() + "\n" : std::to_string(count) + "\n");
-  return done;
 }
 
 /// Posts to `target` in all groups that the command covers.
@@ -429,6 +372,13 @@ void add_effect_commands(command& actor) {
                  "quorate actor pause --keyspace=orders", {}, run_pause_actors);
   actor.add_data("resume", "Let timers and messages run again; print the number of changed groups",
                  "quorate actor resume --keyspace=orders", {}, run_resume_actors);
+  actor.add_data("connect", "Let a restored copy send to other keyspaces; print the number of changed groups",
+                 "quorate actor connect --keyspace=trial", {}, [](const invocation& args) {
+                   return print_repaired(
+                       args, repair_groups(named_actor_scope(args), "POST", "/actors/connect", ""));
+                 });
+  actor.add_data("misplaced", "List the entries of an actor's own maps whose keys belong to other shards",
+                 "quorate actor misplaced bank --keyspace=accounts", {name, limit}, run_list_misplaced);
   actor
       .add_data("reset-time",
                 "Set the actors' time back to the members' clocks; print the number of changed groups",

@@ -126,8 +126,9 @@ int run_workflow_show(const invocation& args) {
 }
 
 nlohmann::json send_run_control(const invocation& args, const common& settings, const std::string& key) {
-  const auto query =
-      run_query(key, {{"reason", args.text("--reason")}, {"resend", args.has("--resend") ? "true" : ""}});
+  const auto query = run_query(key, {{"reason", args.text("--reason")},
+                                     {"resend", args.has("--resend") ? "true" : ""},
+                                     {"accept_changes", args.has("--accept-changes") ? "true" : ""}});
   return parse_object(
       ask_workflow(args, settings, {"POST", "/" + std::string{args.chosen->name} + query}).body);
 }
@@ -241,10 +242,12 @@ void add_workflow_commands(command& root) {
   group.add_data("cancel", "Ask a run to undo its work and end", "quorate workflow cancel checkout o1",
                  {name.required(), key, flag("--all", "Cancel every unfinished run"), status, prefix, reason},
                  run_workflow_end);
-  group.add_data("retry", "Continue stopped runs", "quorate workflow retry checkout --all",
-                 {name.required(), key, flag("--all", "Retry every stopped run"), status, prefix,
-                  flag("--resend", "Also repeat the open questions and tasks, which may take effect twice")},
-                 run_workflow_retry);
+  group.add_data(
+      "retry", "Continue stopped runs", "quorate workflow retry checkout --all",
+      {name.required(), key, flag("--all", "Retry every stopped run"), status, prefix,
+       flag("--resend", "Also repeat the open questions and tasks, which may take effect twice"),
+       flag("--accept-changes", "Keep the results of recorded steps that now send other messages")},
+      run_workflow_retry);
   group.add_data(
       "terminate", "End a run at once, without undoing its work", "quorate workflow terminate checkout o1",
       {name.required(), key, flag("--all", "Terminate every unfinished run"), status, prefix, reason},

@@ -21,6 +21,13 @@ inline void append_varint(std::string& out, std::uint64_t value) {
   out.push_back(static_cast<char>(value));
 }
 
+/// \pre `to` has room for varint_size(value) bytes
+inline void write_varint(char* to, std::uint64_t value) {
+  for (; value >= 0x80; value >>= 7)
+    *to++ = static_cast<char>(value | 0x80);
+  *to = static_cast<char>(value);
+}
+
 /// Removes a varint from the front of `rest`. Returns false if it is cut short or has more than `bytes_max` bytes.
 /// Bits above the 64th are dropped, as in Protobuf. \pre bytes_max <= varint_bytes_max
 [[nodiscard]] constexpr bool take_varint(std::string_view& rest, std::uint64_t& value,

@@ -2,8 +2,10 @@
 #include "runtime/machines/actor_machine.hpp"
 
 #include "actors/ensure.hpp"
+#include "runtime/framework/effects/effect_rows.hpp"
 #include "runtime/framework/effects/singleton_leases.hpp"
 #include "runtime/framework/host/actor_host.hpp"
+#include "runtime/framework/host/program_schema.hpp"
 #include "runtime/framework/replicated/actor_request.hpp"
 #include "runtime/framework/replicated/trace_link.hpp"
 #include "runtime/machines/append_log.hpp"
@@ -26,7 +28,8 @@ public:
   [[nodiscard]] bool needs_time(const command_view& command) const override {
     // Leases must not wait for the members' clocks, which those without actors do not report.
     return unwrapped(command).body.starts_with(static_cast<char>(actor_service)) &&
-           (command.kind != command_kind::node || !is_lease_request(command.body));
+           (command.kind != command_kind::node ||
+            !(is_lease_request(command.body) || is_schema_request(command.body.substr(1))));
   }
 
   [[nodiscard]] std::optional<std::string> without_trace(const command_view& command,
@@ -43,8 +46,13 @@ public:
     host_.enable(common, *state_of_service(state, actor_service));
   }
   [[nodiscard]] status check_enabled(const store_view& state) const override {
-    const std::shared_ptr<const store_view> borrowed{std::shared_ptr<void>{}, &state};
-    return host_.check_enabled(*view_of_service(borrowed, actor_service));
+    return host_.check_enabled(*rows_of_host(state));
+  }
+  [[nodiscard]] status check_schema(const store_view& state, bool is_group_0) const override {
+    return host_.check_schema(*rows_of_host(state), is_group_0);
+  }
+  [[nodiscard]] std::optional<payload> unrecorded_schema(const store_view& state) const override {
+    return host_.unrecorded_schema(*rows_of_host(state));
   }
   [[nodiscard]] bool uses_features(const command_view& command) const override {
     return command.body.starts_with(static_cast<char>(actor_service)) ||
@@ -52,6 +60,10 @@ public:
   }
 
 private:
+  static std::shared_ptr<const store_view> rows_of_host(const store_view& state) {
+    return view_of_service({std::shared_ptr<void>{}, &state}, actor_service);
+  }
+
   const actor_host& host_;
 };
 
@@ -71,14 +83,15 @@ machine_factory actor_machine(std::vector<replicated_actor> actors, std::vector<
   ENSURE(meters && meters->of.size() == actors.size(), "each actor needs a meter");
   const auto wrong = check_actors(actors);
   ENSURE(!wrong, wrong->message);
-  return [shared = std::make_shared<const std::vector<replicated_actor>>(std::move(actors)),
-          custom = std::move(custom), meters = std::move(meters)] {
+  const auto shared = std::make_shared<const std::vector<replicated_actor>>(std::move(actors));
+  return [shared, schema = std::make_shared<const program_schema>(*shared), custom = std::move(custom),
+          meters = std::move(meters)] {
     services::list machines;
     machines.emplace(append_log_service, std::make_unique<divisible_log>());
     machines.emplace(key_value_service, std::make_unique<key_value>());
     for (const auto& row : custom)
       machines.emplace(row.id, row.make());
-    auto host = std::make_unique<actor_host>(shared, meters);
+    auto host = std::make_unique<actor_host>(shared, meters, schema);
     const auto& hosted = *host;
     machines[actor_service] = std::move(host);
     return std::make_unique<services_with_actors>(std::move(machines), hosted);
@@ -88,6 +101,11 @@ machine_factory actor_machine(std::vector<replicated_actor> actors, std::vector<
 std::span<const replicated_actor> actors_of(const state_machine& machine) {
   const auto* hosting = dynamic_cast<const services_with_actors*>(&machine);
   return hosting == nullptr ? std::span<const replicated_actor>{} : hosting->host().actors();
+}
+
+const program_schema* schema_of(const state_machine& machine) {
+  const auto* hosting = dynamic_cast<const services_with_actors*>(&machine);
+  return hosting == nullptr ? nullptr : &hosting->host().schema();
 }
 
 actor_meters* meters_of(const state_machine& machine) {

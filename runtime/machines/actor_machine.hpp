@@ -12,6 +12,8 @@
 
 namespace quorate {
 
+class program_schema;
+
 /// The value of cluster_spec::machine. It does not depend on the actors, so a running cluster can gain some.
 inline constexpr std::string_view actor_machine_name = "services";
 
@@ -29,6 +31,8 @@ inline constexpr std::string_view actor_machine_name = "services";
 
 /// Returns the actors of a machine that `actor_machine` made, and none for any other.
 [[nodiscard]] std::span<const replicated_actor> actors_of(const state_machine& machine);
+/// Their types; null if `machine` is none of those.
+[[nodiscard]] const program_schema* schema_of(const state_machine& machine);
 /// Returns their meters, or null for any other machine. All machines of one factory share them.
 [[nodiscard]] actor_meters* meters_of(const state_machine& machine);
 

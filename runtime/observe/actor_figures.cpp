@@ -60,6 +60,8 @@ nlohmann::ordered_json group_status_json(const actor_figures::group& group) {
           {"consumers", std::move(consumers)},
           {"misplaced", group.misplaced},
           {"unbound", group.unbound},
+          {"without_rule", group.without_rule},
+          {"isolated", group.isolated},
           {"workflows", std::move(workflows)}};
 }
 

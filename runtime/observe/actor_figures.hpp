@@ -83,7 +83,9 @@ struct actor_figures {
     /// One per target actor from the start of the outbox, and then likewise of the inbox.
     std::vector<waiting_message> oldest_messages = {};
     std::vector<consumer> consumers = {};
-    std::vector<std::string> misplaced = {};  ///< actors with rows here whose class names another keyspace
+    std::vector<std::string> misplaced = {};     ///< actors with rows here whose class names another keyspace
+    std::vector<std::string> without_rule = {};  ///< actors with a map or value here that has no split rule
+    bool isolated = false;                       ///< it is a restored copy that has not been connected
     std::vector<std::string> unbound = {};  ///< actors without a keyspace that get messages from one with one
     std::vector<workflow> workflows = {};   ///< only those with stopped runs or waiting tasks
   };

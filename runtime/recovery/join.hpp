@@ -29,6 +29,8 @@ struct join_setup {
   /// Optional: called before each pause. `for_bootstrap`: the node is empty, and has found no cluster to join.
   std::function<void(bool for_bootstrap, duration waited)> on_pause = {};
   std::string token = {};  ///< an administrator's, for HTTP ports without TLS; may be empty
+  /// Optional: fails if this program would misread the cluster's data. It gets the body of GET /schema.
+  std::function<status(std::string_view schema)> check_schema = {};
 };
 
 /// How the nodes in `setup.member` are reached.

@@ -130,6 +130,11 @@ std::optional<wire::Hello> fetch_welcome(const member_to_ask& member, disk_id di
   return welcome;
 }
 
+std::optional<std::string> fetch_schema(const member_to_ask& member) {
+  const auto found = ask(member, {"GET", "/schema"});
+  return found.status == 200 && found.body.is_object() ? std::optional{found.body.dump()} : std::nullopt;
+}
+
 std::optional<wire::Hello> fetch_own_welcome(const member_to_ask& member) {
   const auto disk = disk_in(ask(member, {"GET", "/cluster"}).body);
   return disk == disk_id{} ? std::nullopt : fetch_welcome(member, disk);

@@ -41,6 +41,9 @@ struct member_to_ask {
 join_cluster(const member_to_ask& member, const std::string& cluster, const quorate::member& self,
              const std::function<bool(duration)>& wait, const std::function<void(const std::string&)>& tell);
 
+/// Returns the member's GET /schema; nothing if it does not serve one.
+[[nodiscard]] std::optional<std::string> fetch_schema(const member_to_ask& member);
+
 /// Asks once to have `self` added, and does not wait for an answer's effect: its number it has.
 void ask_again(const member_to_ask& member, const quorate::member& self);
 

@@ -249,6 +249,10 @@ private:
       own.id = founding::number_in(saved, own.name);
     if (!std::exchange(has_asked_, true))
       log_.write(severity::info, "node", "contacting " + peers.at + " to join its cluster");
+    // If the member is away now, the node stops when it gets the cluster's state.
+    if (const auto schema = setup_.check_schema ? fetch_schema(peers) : std::nullopt)
+      if (auto conflict = setup_.check_schema(*schema))
+        return conflict;
     unsigned attempts = 0;
     const auto is_outdated = [&] { return !decision.peers.empty() && attempts == join_attempts_per_survey; };
     const auto wait = [&](duration time) {

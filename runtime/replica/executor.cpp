@@ -458,7 +458,7 @@ std::vector<outcome> executor::apply(std::string_view body, epoch_id epoch, curs
   save_cut(batch);
   end_record(batch);
   if (!has_split_step && (index == log_index{0} || record_version_ != record_version_before)) {
-    batch_state state{&batch.below};
+    batch_state state{&batch.below, record_.level()};
     enable_common_features(machine_, record_, state);
     state.keep(writes, store_keys::machine);
   }

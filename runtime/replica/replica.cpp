@@ -68,6 +68,9 @@ replica::replica(replica_setup setup)
 void replica::recover(const journal_view& saved) {
   if (const auto failed = state_.idle().load())
     fatal_storage_error(failed->message);
+  if (const auto* program = setup_.shard ? nullptr : program_features::of(*setup_.machine))
+    if (const auto conflict = program->check_schema(machine_view{*setup_.state}, true))
+      fatal_storage_error(conflict->message);
   // The journal belongs to a later state than a placeholder, so it is neither read nor written.
   if (const auto lowest = state_restore::awaited_index(*setup_.state)) {
     quarantine_.await_restore(next(), *lowest, state_restore::was_dropped(*setup_.state));

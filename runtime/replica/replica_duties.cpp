@@ -2,6 +2,7 @@
 // How a replica carries out what shard_duties, resting_clocks and effects_driver decide.
 #include "actors/ensure.hpp"
 #include "runtime/framework/effects/effects_driver.hpp"
+#include "runtime/framework/schema/stored_type.hpp"
 #include "runtime/replica/program_duties.hpp"
 #include "runtime/replica/replica.hpp"
 
@@ -170,6 +171,9 @@ void replica::serve_effects(out& o) {
     effects_->set_standing(node_id{shard_->assigned().row->target(0).id()},
                            lag_.own().pace != member_pace::current);
   auto todo = effects_->step(*setup_.state, roster_.members, patience, o.now());
+  if (newest().level() >= schema_level)
+    if (auto command = effects_->record_schema(*setup_.state, patience, o.now(), todo))
+      propose_own(command_kind::node, std::move(*command), o);
   if (todo.busy)
     keep_awake(shard_sleep::work::shared, o);
   if (todo.again_at != time_point::max())

@@ -4,6 +4,8 @@
 #include "actors/storage_failure.hpp"
 #include "runtime/framework/effects/effect_admin.hpp"
 #include "runtime/framework/effects/event_table.hpp"
+#include "runtime/framework/host/actor_placement.hpp"
+#include "runtime/framework/host/actor_split.hpp"
 #include "runtime/framework/replicated/actor_features.hpp"
 #include "runtime/machines/actor_machine.hpp"
 #include "runtime/machines/services.hpp"
@@ -61,19 +63,35 @@ auto actor_rows_in(const rocks_store& state) {
   return view_of_service(std::make_shared<machine_view>(state.recent_view()), actor_service);
 }
 
+void add_placement(actor_figures::group& group, const replicated_actor& actor, const store_view& rows,
+                   const effect_wire::Head& head) {
+  const auto lacks_rule = [&](const std::string& name) {
+    return !std::ranges::contains(actor.splits, name, &detail::collection_split::name);
+  };
+  if (!group.keyspace.empty() && std::ranges::any_of(own_collections(rows, actor.name), lacks_rule))
+    group.without_rule.push_back(actor.name);
+  if (!is_elsewhere(actor, group.keyspace) ||
+      (!group.keyspace.empty() && actor_features::read(rows, actor.name).has_moved))
+    return;
+  const auto has_rows = actor_features::has_rows(rows, actor.name);
+  if (!actor.keyspace && (has_rows || std::ranges::contains(head.unbound(), actor.name)))
+    group.unbound.push_back(actor.name);
+  else if (actor.keyspace && has_rows && !is_copy_of(head, *actor.keyspace))
+    group.misplaced.push_back(actor.name);
+}
+
 /// Returns nothing if there is nothing to report.
 std::optional<actor_figures::group> survey_group(actor_figures::group group, const rocks_store& state,
                                                  std::span<const replicated_actor> actors) {
   const auto rows = actor_rows_in(state);
   const auto head = read_effects_head(*rows);
   for (const auto& actor : actors)
-    if (!actor.keyspace && std::ranges::count(head.unbound(), actor.name) > 0)
-      group.unbound.push_back(actor.name);
-    else if (actor.keyspace && *actor.keyspace != group.keyspace && !is_copy_of(head, *actor.keyspace) &&
-             actor_features::has_rows(*rows, actor.name))
-      group.misplaced.push_back(actor.name);
+    add_placement(group, actor, *rows, head);
   if (head.now_ms() == 0)
-    return group.misplaced.empty() ? std::nullopt : std::optional{std::move(group)};
+    return group.misplaced.empty() && group.unbound.empty() && group.without_rule.empty()
+               ? std::nullopt
+               : std::optional{std::move(group)};
+  group.isolated = head.is_isolated();
   const auto now_ms = static_cast<std::uint64_t>(console_time());
   group.timers = head.timers();
   group.messages = head.letters();

@@ -1,5 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The start of a node from a config file.
+#include "runtime/framework/host/program_schema.hpp"
+#include "runtime/framework/schema/schema_json.hpp"
+#include "runtime/machines/actor_machine.hpp"
+#include "runtime/machines/machines.hpp"
 #include "runtime/recovery/founded_spec.hpp"
 #include "runtime/recovery/join_access.hpp"
 #include "runtime/recovery/node_return.hpp"
@@ -36,6 +40,13 @@ start_flags start_flags_of(const booted_node& node, const running_node_setup& se
           .forces_here = setup.force_at_index.has_value()};
 }
 
+status check_joined_schema(const machine_factory& make_machine, std::string_view json) {
+  const auto machine = make_machine();
+  const auto* own = schema_of(*machine);
+  const auto recorded = schema_from_json(json);
+  return own != nullptr && recorded ? own->check(*recorded) : status{};
+}
+
 status join_or_restore(booted_node& node, const start_mode::directory_context& context) {
   const auto& setup = context.setup;
   const auto& known = context.known;
@@ -69,6 +80,9 @@ status join_or_restore(booted_node& node, const start_mode::directory_context& c
       return failed;
     log.write(severity::warning, "node", failed->message);
   }
+  joining.check_schema = [&](std::string_view json) {
+    return check_joined_schema(setup.machine ? setup.machine : find_machine(node.spec.machine)->make, json);
+  };
   joining.facts.empty = !founded;
   joining.before_waiting = [&ports] { ports.wait_for_peers(); };
   joining.on_pause = hooks.awaits_peers;

@@ -224,6 +224,10 @@ status node_shard_backups::upload_empty_shard(const shard_restore_request& reque
 std::variant<store_batch, failure> node_shard_backups::divide(const shard_restore_request& request,
                                                               wire::SnapshotHead& head,
                                                               const store_view& rows) const {
+  if (const auto known = machines_.find(head.founding().machine()); known != machines_.end())
+    if (const auto made = known->second(); const auto* program = program_features::of(*made))
+      if (auto conflict = program->check_schema(machine_view{rows}, false))
+        return failure{errc::not_spoken, "the snapshot has other types: " + conflict->message};
   const auto divides = request.shards != 0 && request.shards != head.shards();
   if (!divides && !head.epoch().split().prepared() && head.epoch().split().first_child() == 0)
     return store_batch{};
@@ -258,7 +262,9 @@ std::variant<shards::Command, failure> node_shard_backups::prepare(const shard_r
     return std::move(*failed);
   const auto id = request.upload;
   const auto replicas = request.replicas;
-  auto finished = uploads_.finish(id, restored_effects(request.keyspace, request.paused),
+  const auto before = host_.shard_view();
+  const auto isolates = before && before->record && before->record->level() >= schema_level;
+  auto finished = uploads_.finish(id, restored_effects(request.keyspace, request.paused, isolates),
                                   std::bind_front(&node_shard_backups::divide, this, std::cref(request)));
   if (auto* failed = std::get_if<failure>(&finished))
     return std::move(*failed);

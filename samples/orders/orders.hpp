@@ -9,6 +9,7 @@ struct Place {
   std::string order, customer, item;
   std::int64_t price = 0, seconds_to_pay = 900;
   QUORATE_FIELDS(Place, order, customer, item, price, seconds_to_pay)
+  QUORATE_DEFAULTS(seconds_to_pay)
 };
 struct Pay {
   std::string order;

@@ -1940,9 +1940,17 @@ class Workflow:
         """Asks a run to undo its work and end. Like the next two, it returns the run as it is afterwards."""
         return self._described(self._cluster._json("POST", self._run_path("/cancel", key, reason=reason)))
 
-    def retry(self, key: str | bytes, *, resend: bool = False) -> dict[str, Any]:
-        """Continues a stopped run. `resend` also repeats its open questions and tasks. Needs `admin`."""
-        return self._described(self._cluster._json("POST", self._run_path("/retry", key, resend=int(resend))))
+    def retry(self, key: str | bytes, *, resend: bool = False,
+              accept_changes: bool = False) -> dict[str, Any]:
+        """Continues a stopped run. Needs `admin`.
+
+        `resend` also repeats its open questions and tasks. `accept_changes` keeps the results of recorded
+        steps that now send other messages.
+        """
+        # A node of 0.6.0 refuses a parameter that it does not know.
+        accepted = {"accept_changes": 1} if accept_changes else {}
+        path = self._run_path("/retry", key, resend=int(resend), **accepted)
+        return self._described(self._cluster._json("POST", path))
 
     def terminate(self, key: str | bytes, reason: str = "") -> dict[str, Any]:
         """Ends a run at once, without undoing its work. Needs `admin`."""
@@ -1961,9 +1969,10 @@ class Workflow:
         return self._control_all(status, prefix, lambda key: self.cancel(key, reason))
 
     def retry_all(self, status: str | Iterable[str] = "stopped", prefix: str | bytes | None = None, *,
-                  resend: bool = False) -> int:
+                  resend: bool = False, accept_changes: bool = False) -> int:
         """The same for `retry`."""
-        return self._control_all(status, prefix, lambda key: self.retry(key, resend=resend))
+        return self._control_all(status, prefix,
+                                 lambda key: self.retry(key, resend=resend, accept_changes=accept_changes))
 
     def _control_all(self, status: str | Iterable[str], prefix: str | bytes | None,
                      control: Callable[[str | bytes], object]) -> int:

@@ -66,5 +66,5 @@ struct sale {
 };
 
 inline std::vector<quorate::replicated_actor> actors() {
-  return {quorate::replicate<seats, Reserve, Release, Owner>("seats"), quorate::make_workflow<sale>("sale")};
+  return {quorate::replicate<seats>("seats"), quorate::make_workflow<sale>("sale")};
 }

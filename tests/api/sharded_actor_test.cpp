@@ -12,6 +12,8 @@ using namespace std::chrono_literals;
 namespace {
 
 struct sharded_journal : journal {
+  static constexpr bool in_every_keyspace = true;
+  using split = split_rules<split_by_key<"last", std::int64_t>>;
   static std::int64_t key(const Write& write) { return write.writer; }
   static std::int64_t key(const Last& last) { return last.writer; }
 };

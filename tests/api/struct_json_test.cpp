@@ -21,15 +21,18 @@ QUORATE_ENUM(colour)
 struct Credit {
   long long amount = 7;
   QUORATE_FIELDS(Credit, amount)
+  QUORATE_DEFAULTS(amount)
 };
 struct Debit {
   long long amount = 0;
   std::optional<std::string> note;
   QUORATE_FIELDS(Debit, amount, note)
+  QUORATE_DEFAULTS(amount)
 };
 struct Tree {
   std::vector<std::variant<std::int32_t, Tree>> parts;
   QUORATE_FIELDS(Tree, parts)
+  QUORATE_DEFAULTS(parts)
 };
 
 struct Checked {
@@ -64,6 +67,25 @@ struct Everything {
   google::protobuf::SourceContext source;
   QUORATE_FIELDS(Everything, flag, small, large, ratio, real, text, wide, paint, delay, numbers, marks, pair,
                  by_number, lines, limit, gaps, choice, checked, source)
+  QUORATE_DEFAULTS(flag, small, large, ratio, real, text, wide, paint, delay, numbers, marks, pair, by_number,
+                   lines, gaps, choice, checked, source)
+};
+
+enum flags { readable = 1, writable = 2, hidden = 1 << 20 };
+enum class mark : char { comma = ',', quote = '\'' };
+enum class code : int { below = -3, not_found = 404, far = 5'000 };
+QUORATE_ENUM(flags)
+QUORATE_ENUM(mark)
+QUORATE_ENUM(code, {code::far, "far"})
+
+struct Strict {
+  quorate::extended_double ceiling;
+  flags access = readable;
+  mark separator = mark::comma;
+  code result = code::below;
+  QUORATE_FIELDS(Strict, ceiling, access, separator, result)
+  QUORATE_RENAMED(ceiling, "limit")
+  QUORATE_RETIRED("fax")
 };
 
 struct Renamed {
@@ -76,7 +98,7 @@ struct WriteOnly {
   static constexpr std::string_view message_name = "json_test.WriteOnly";
   explicit WriteOnly(int n) : number(n) {}
   int number;
-  QUORATE_FIELDS(WriteOnly, number)
+  QUORATE_SOME_FIELDS(WriteOnly, number)
 };
 
 }  // namespace json_test
@@ -103,14 +125,14 @@ struct ledger {
 template <class T = Everything>
 json echo(const json& given) try {
   const auto& type = *detail::describe<T>();
-  return json::parse(detail::struct_to_json(type, detail::struct_from_json(type, given)).value().text);
+  return json::parse(detail::struct_to_json(type, detail::struct_from_json(type, given.dump())).value().text);
 } catch (const std::invalid_argument& e) {
   return e.what();
 }
 
 constexpr auto all_fields =
     R"({"flag":true,"small":-128,"large":18446744073709551615,"ratio":0.5,"real":1e-300,
-  "text":{"base64":"/wA="},"wide":[8364],"paint":0,"delay":3,"numbers":[5],"marks":[true,false],"pair":[1,"zoë\u0000"],
+  "text":{"base64":"/wA="},"wide":[8364],"paint":"red","delay":3,"numbers":[5],"marks":[true,false],"pair":[1,"zoë\u0000"],
   "by_number":[[-1,{"amount":2}]],"lines":[{"amount":-9223372036854775808}],"limit":0,"gaps":[{},{"value":1}],
   "@choice-type":"json_test::Debit","choice":{"amount":1},"checked":{"count":2,"priority":1},
   "source":{"file_name":"a"}})";
@@ -123,10 +145,10 @@ TEST_CASE("struct JSON: every kind of member survives") {
     CHECK(echo({{"choice", json::parse(choice)}})["choice"].dump() == choice);
 }
 
-TEST_CASE("struct JSON: an omitted field keeps its default, but a stored struct needs it") {
-  CHECK(detail::struct_from_json(*detail::describe<Everything>(), json::object()) ==
-        encode_value(Everything{}));
-  CHECK(!echo({{"limit", nullptr}}).contains("limit"));
+TEST_CASE("struct JSON: a field of QUORATE_DEFAULTS may be omitted, but a stored struct needs it") {
+  CHECK(detail::struct_from_json(*detail::describe<Everything>(), "{}") == encode_value(Everything{}));
+  CHECK(echo({{"limit", nullptr}}).at("limit").is_null());
+  CHECK(echo<Renamed>(json::object()) == R"(the field "parcel" is missing.)");
   CHECK(!decode_value<Credit>(encode_value(Renamed{})));
 }
 
@@ -134,7 +156,7 @@ TEST_CASE("struct JSON: other spellings are accepted") {
   for (const auto& [given, expected] : std::map<std::string, std::string>{
            {R"({"large":"18446744073709551615","small":1e2})",
             R"({"large":18446744073709551615,"small":100})"},
-           {R"({"real":2,"ratio":"-Infinity"})", R"({"real":2.0,"ratio":null})"},
+           {R"({"real":2,"ratio":"-0.5","paint":1})", R"({"real":2.0,"ratio":-0.5,"paint":"green"})"},
            {R"({"numbers":null,"lines":[{}]})", R"({"numbers":[],"lines":[{"amount":7}]})"},
            {R"({"by_number":{"2":{},"1":{"amount":1}}})",
             R"({"by_number":[[1,{"amount":1}],[2,{"amount":7}]]})"},
@@ -163,6 +185,10 @@ TEST_CASE("struct JSON: an error names the field") {
            {R"({"large":18446744073709551616})", R"("large" must)"},
            {R"({"large":9007199254740993.0})", R"("large" must)"},
            {R"({"ratio":1e39})", R"("ratio" must be a number that fits a float)"},
+           {R"({"real":"NaN"})", R"("real" must be a finite number)"},
+           {R"({"ratio":"-Infinity"})", R"("ratio" must be a finite number)"},
+           {R"({"paint":2})", R"("paint" must be one of: red, green)"},
+           {R"({"paint":"blue"})", R"("paint" must be one of)"},
            {R"({"text":5})", R"("text" must be a string)"},
            {R"({"text":{"base64":"?"}})", R"("text" is not valid base64)"},
            {R"({"pair":[1]})", R"("pair" must be an array of 2)"},
@@ -179,9 +205,22 @@ TEST_CASE("struct JSON: an error names the field") {
   }
 }
 
+TEST_CASE("struct JSON: enums have names, and fields their old and new ones") {
+  CHECK(echo<Strict>(
+            json::parse(R"({"ceiling":"Infinity","access":3,"separator":39,"result":5000,"fax":1})")) ==
+        json::parse(R"({"limit":"Infinity","access":3,"separator":"quote","result":"far"})"));
+  const auto named =
+      json::parse(R"({"limit":1.5,"access":"hidden","separator":"comma","result":"not_found"})");
+  CHECK(echo<Strict>(named) == named);
+  auto twice = named;
+  twice["ceiling"] = 2;
+  CHECK(echo<Strict>(twice).get<std::string>().starts_with(R"(the field "ceiling" is unknown)"));
+  CHECK(response_to_json("string", encode_value(std::string{"\xff"})) == R"({"base64":"/w=="})");
+}
+
 TEST_CASE("struct JSON: nested variants take no exponential time") {
   auto tree = json::object();
-  for (int depth = 0; depth < 30; ++depth)
+  for (int depth = 0; depth < 21; ++depth)  // up to json_depth_max
     tree = {{"parts", json::array({{{"value", tree}}})}};
   CHECK(echo<Tree>(tree).is_object());
 }

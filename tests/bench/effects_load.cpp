@@ -71,6 +71,7 @@ constexpr std::uint64_t pages = 1000;
 
 struct site {
   static constexpr std::string_view keyspace = "site";
+  using split = quorate::split_rules<quorate::split_by_key<"counts">>;
   static std::string key(const Visit& visit) { return visit.page; }
   static std::string key(const Alarm& alarm) { return alarm.owner; }
   static std::string key(const News& news) { return news.topic; }

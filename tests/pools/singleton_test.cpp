@@ -44,6 +44,19 @@ struct dispatcher {
 
 }  // namespace
 
+TEST_CASE("a pool that becomes a singleton never runs as both") {
+  const auto as_pool = std::make_shared<work_log>();
+  const auto as_singleton = std::make_shared<work_log>();
+  test_cluster cluster{{}, make_pool<worker>("worker", worker_function(as_pool))};
+  REQUIRE(cluster.call(cluster.pool<worker>("worker"), Work{}));
+  for (auto node = 1; node <= 3; ++node) {
+    CHECK(as_singleton->instances.empty());
+    cluster.restart(node, make_singleton<worker>("worker", worker_function(as_singleton)));
+    cluster.run_for(15s);
+  }
+  CHECK(as_singleton->instances.size() == 1);
+}
+
 TEST_CASE("a singleton has one instance, which follows its node's crash, partition and stop") {
   for (const std::string protocol : {"mencius", "paxos", "raft"}) {
     CAPTURE(protocol);

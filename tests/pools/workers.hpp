@@ -60,6 +60,7 @@ using namespace quorate;
 using namespace std::chrono_literals;
 
 struct ledger {
+  static constexpr bool in_every_keyspace = true;
   static std::string key(const Billed& m) { return m.account; }
   static std::string key(const LastDay& m) { return m.account; }
   void on(const Billed& m, quorate::state& state) const {

@@ -103,7 +103,7 @@ class ActorToolsTest(unittest.TestCase):
             self.node.ok("POST", target, repair)
 
     def test_timers_are_listed_and_cancelled(self):
-        keys = ["", "zoë &=", *(f"k{number}" for number in range(5))]
+        keys = [" ", "zoë &=", *(f"k{number}" for number in range(5))]
         for key in keys:
             self.remind(key, after_ms=HOUR_MS)
         timers = self.json_of("actor", "timers", "--keyspace=misc")["timers"]
@@ -191,7 +191,7 @@ class ActorToolsTest(unittest.TestCase):
         wait_until("the deposits", lambda: self.balance("kept") == 112)
         self.assertEqual(self.balance("deleted"), 0)
 
-    def test_a_restored_copy_sends_nothing_until_it_is_resumed(self):
+    def test_a_restored_copy_sends_nothing_until_it_is_resumed_and_connected(self):
         self.remind("ann", after_ms=HOUR_MS, amount=1)
         self.assertEqual(self.cluster.cli("keyspace", "backup", "misc", "saved").returncode, 0)
         restored = self.cluster.cli("--timeout=60s", "keyspace", "restore", "copy", "saved")
@@ -201,6 +201,9 @@ class ActorToolsTest(unittest.TestCase):
         self.remind("ann", "/keyspaces/copy", amount=1)
         self.assertEqual(len(self.json_of("actor", "outbox", "--keyspace=copy")["outbox"]), 1)
         self.assertEqual(self.json_of("actor", "resume", "--keyspace=copy"), {"count": 1})
+        wait_until("the finding", lambda: "keyspace copy" in self.findings().get("actor_isolated", ""))
+        self.assertEqual(self.balance("ann"), 0)
+        self.json_of("actor", "connect", "--keyspace=copy")
         wait_until("the copy's deposit", lambda: self.balance("ann") == 1)
 
     def create_orders(self):
@@ -214,6 +217,7 @@ class ActorToolsTest(unittest.TestCase):
             self.json_of("keyspace", "backup", original, original)
             self.json_of("keyspace", "restore", copy, original)
             self.json_of("actor", "pause", "--keyspace", original)
+        self.json_of("actor", "connect", "--keyspace=second")
         self.remind("ann", "/keyspaces/second", amount=2_000)  # the actor "orders" then withdraws 1
         self.assertEqual(self.json_of("actor", "outbox", "--keyspace=second", "--actor=orders")["outbox"], [])
         wait_until("the copy's own order", lambda: self.balance("ann") == 1_999)
@@ -233,12 +237,6 @@ class ActorToolsTest(unittest.TestCase):
         self.assertEqual(self.balance("ann"), 0)
         self.assertEqual(self.json_of("actor", "resume"), {"count": 3})
         wait_until("the timers", lambda: self.balance("ann") == 2)
-
-    def test_doctor_warns_of_a_second_instance_of_an_actor(self):
-        self.create_orders()
-        self.node.ok("POST", "/keyspaces/orders/actors/orders/Drip", {"account": "forgetful"})
-        wait_until("the finding",
-                   lambda: "reminders has no keyspace" in self.findings().get("actor_placement", ""))
 
     def test_a_pause_and_a_listing_cover_all_groups(self):
         self.assertEqual(self.json_of("actor", "pause"), {"count": 3})

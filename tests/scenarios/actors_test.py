@@ -175,7 +175,8 @@ class TimerTest(unittest.TestCase):
             wait_until("all timers and messages", is_idle)
             wait_until("all deposits, once each", lambda: balances() == [120] * len(accounts))
 
-            self.assertIn(b"/keyspaces/orders/", n1.request("POST", "/actors/orders/Drip").body)
+            misplaced = n1.request("POST", "/actors/orders/Drip", {"account": "a"})
+            self.assertIn(b"/keyspaces/orders/", misplaced.body)
             listed = cluster.cli("actor", "dead-letters").stdout.decode()
             self.assertIn("bank.Deposit\t-\tThe account would be overdrawn.\n", listed)
             self.assertNotIn("\x1b", listed)

@@ -107,11 +107,19 @@ class CheckoutMistakes(unittest.TestCase):
 
             self.buy("clock", "ada")
             self.await_finding('"clock" has had different results')
+            wait_until("the clock's run to stop", lambda: self.show("clock")["status"] == "stopped")
             self.await_orders()
         self.assertEqual(set(self.supervisor.restarts.values()), {2})
 
+        # Each replay computes another message, which is accepted for one turn.
+        def is_paid(order):
+            run = self.show(order)
+            if order == "clock" and run["status"] == "stopped":
+                self.cluster.cli("workflow", "retry", "checkout", order, "--accept-changes")
+            return run.get("status_text") == "paid"
+
         for order, _ in self.orders:
-            wait_until(f"{order} to be paid", lambda order=order: self.show(order)["status_text"] == "paid")
+            wait_until(f"{order} to be paid", lambda order=order: is_paid(order))
         self.assertEqual(self.add("stock", "lamp"), PLENTY - len(self.orders))
         spent = sum(PLENTY - self.add("payments", customer) for customer in CUSTOMERS)
         fees = spent - PRICE * len(self.orders)

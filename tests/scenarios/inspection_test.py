@@ -66,7 +66,7 @@ class Entities(InspectionCase):
     def test_pages_of_keys_go_on_across_a_split_and_each_entity_gets_a_command_once(self):
         self.open()
         keys = [f"k{number:02}" for number in range(30)]
-        for key in keys + ["", "j", "l é"]:
+        for key in keys + ["i", "j", "l é"]:
             self.shelve(key)
         listed, start = [], ""
         while start is not None:
@@ -75,7 +75,7 @@ class Entities(InspectionCase):
             if len(listed) == 8:
                 self.cli("keyspace", "split", "shelves", "--shards=4")
         self.assertEqual(listed, keys)
-        self.assertEqual(self.cli("entity", "list", "shelves").splitlines(), ["", "j", *keys, "l é"])
+        self.assertEqual(self.cli("entity", "list", "shelves").splitlines(), ["i", "j", *keys, "l é"])
 
         send = ["entity", "send", "shelves", "Dust", '{"shelf":""}', "--key-field=shelf", "--job=spring"]
         self.assertIn('"sent":11', self.cli(*send, "--from=k20", "--json"))
@@ -105,8 +105,10 @@ class Entities(InspectionCase):
         version = self.call("PUT", target, fees)["version"]
         self.call("PUT", target, fees, status=412)
         self.assertEqual(self.rows("a")["fees"]["version"], version)
-        book = {"name": "books", "version": "none", "entry": ["Ulysses", 7], "value": {"title": "Ulysses"}}
+        book = {"name": "books", "version": "none", "entry": ["Ulysses", 7],
+                "value": {"shelf": "a", "title": "Ulysses", "place": 7}}
         for wrong in ({"entry": ["Ulysses", 40000]}, {"entry": "Ulysses"}, {"value": {"titel": ""}},
+                      {"value": {"title": "Ulysses"}},
                       {"erase": True}, {"version": "1"}, {"name": "undeclared"}, {"colour": 1}):
             self.call("PUT", target, book | wrong, status=400)
         self.call("PUT", target, {"name": "dusted", "version": "none", "value_base64": "/w=="}, status=400)
@@ -207,7 +209,8 @@ class LogsAndTraces(InspectionCase):
         self.open(3, keyspaces=())
 
         def responses():
-            result = self.node.request("POST", "/pools/cleaner/Dust?broadcast=true", {}, TRACED).json()
+            target = "/pools/cleaner/Dust?broadcast=true"
+            result = self.node.request("POST", target, {"shelf": "a"}, TRACED).json()
             found = [one["response"] for one in result.get("nodes", []) if "response" in one]
             return len(found) == 3 and found
         self.assertEqual({TRACE in one for one in wait_until("all instances", responses)}, {True})
@@ -218,7 +221,7 @@ class LogsAndTraces(InspectionCase):
         version = self.cli("entity", "set", "stock", "lamp", "amount", "--if-version=none",
                            "--", "-3").strip()
         checkout = "/keyspaces/checkouts/workflows/checkout"
-        self.node.ok("POST", checkout, {"order": "o1", "item": "lamp"}, TRACED)
+        self.node.ok("POST", checkout, {"order": "o1", "customer": "ada", "item": "lamp", "price": 0}, TRACED)
         wait_until("the stop", lambda: "o1" in self.cli("workflow", "list", "checkout", "--status=stopped"))
         run = self.call("GET", checkout + "/run?key=o1&details=true")
         self.assertEqual(run["steps"][-1]["messages"], [{"item": 0, "body": {"name": "lamp", "amount": -1}}])
@@ -311,4 +314,5 @@ class PythonClient(InspectionCase):
         traced, plain = (next(client.actor("delivery").events(key, 0, timeout=TIMEOUT_SECONDS))
                          for key in ("traced", "plain"))
         self.assertEqual(plain.traceparent, "")
-        self.assertIn(TRACE, client.pool("cleaner").call("Dust", traceparent=traced.traceparent))
+        cleaner = client.pool("cleaner")
+        self.assertIn(TRACE, cleaner.call("Dust", {"shelf": "a"}, traceparent=traced.traceparent))

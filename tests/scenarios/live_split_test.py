@@ -131,24 +131,21 @@ class Checkout(unittest.TestCase):
 
 
 class Refusal(unittest.TestCase):
-    def test_an_actor_with_an_undeclared_map_is_refused_by_name_and_nothing_changes(self) -> None:
+    def test_an_undeclared_map_is_refused_by_name_until_a_release_gives_it_a_rule(self) -> None:
         cluster = self.enterContext(Cluster(1))
-        [node] = cluster.start(program=BUILD / "tests/scenarios/actor_node/actor_node")
+        program = BUILD / "tests/scenarios/actor_node/actor_node"
+        [node] = cluster.start(program=program, BANK_WITHOUT_RULE="1")
         wait_until("the actor", lambda: node.ok("GET", "/actors").json()["actors"][0]["enabled_version"])
         node.ok("PUT", "/keyspaces/accounts" + WAIT, {"shards": 2, "replicas": 1, "machine": "services"})
         path = "/keyspaces/accounts/actors/bank/Deposit" + WAIT
+        refused = node.request("POST", path, {"account": "a", "amount": 5})
+        self.assertRegex(str(refused.json()), r"balances.*give it a rule")
 
-        def deposit(account: str) -> int:
-            return int(node.ok("POST", path, {"account": account, "amount": 5}).json()["amount"])
-
-        # The other shard has no data, so it accepts, and must be released again.
-        deposit("a")
-        result = cluster.cli("--timeout=60s", "keyspace", "split", "accounts", "--shards=4", "--wait")
-        self.assertEqual(result.returncode, 1, result)
-        self.assertRegex(result.stderr.decode(), r"map \W+balances\W+ of the actor \W+bank\W+ has no rule")
-        self.assertEqual(len(node.wait_until_stable("accounts")), 2)
-        for account in "bcdefgh":
+        node.stop().start(program=program).wait_until_ready()
+        for account in "abcdefgh":
             body = {"account": account, "amount": 5}
             wait_until("a deposit", lambda: node.request("POST", path, body).status == 200)
-        self.assertEqual([deposit(account) for account in "abcdefgh"], [10] * 8)
-        node.ok("GET", "/keyspaces/accounts/kv?shard=1")
+        result = cluster.cli("--timeout=60s", "keyspace", "split", "accounts", "--shards=4", "--wait")
+        self.assertEqual(result.returncode, 0, result)
+        totals = [node.ok("POST", path, {"account": account, "amount": 5}).json() for account in "abcdefgh"]
+        self.assertEqual([int(total["amount"]) for total in totals], [10] * 8)

@@ -77,6 +77,7 @@ class ResponseTest(unittest.TestCase):
         self.use_leases()
         self.use_keyspaces()
         self.use_settings()
+        self.use_schema()
         self.use_members()
         self.assertEqual(self.succeeded, {
             (method, route) for route, methods in DOCUMENT["paths"].items() for method in methods
@@ -147,6 +148,7 @@ class ResponseTest(unittest.TestCase):
         for listing in "inbox", "outbox", "dead_letters":
             call("DELETE", f"/actors/{listing}?all=true")
         call("POST", "/actors/resume")
+        call("POST", "/actors/connect")
         call("POST", "/actors/reset_time")
         call("DELETE", "/pools/billing/fences")
 
@@ -155,6 +157,13 @@ class ResponseTest(unittest.TestCase):
         call("PUT", entity, {"name": "note", "version": "none", "value_base64": "AA=="})
         call("GET", entity)
         call("GET", "/actors/reminders/entities")
+        call("GET", "/actors/misplaced?actor=reminders")
+        call("DELETE", "/actors/type?actor=reminders&name=note")
+
+    def use_schema(self):
+        self.call("PUT", "/schema", self.call("GET", "/schema"))
+        self.call("POST", "/actors/move?actor=local_orders&to=misc")
+        self.call_in_shard("POST", "/actors/move?actor=local_orders")
 
     def use_leases(self):
         lease = self.call("POST", "/leases", {"ttl_ms": 600_000})["id"]

@@ -26,11 +26,11 @@ STRUCT_VALUES: dict[str, tuple[list[Any], list[Any]]] = {
     "count": ([2**32 - 1], [-1, 2**32]),
     "large": ([-2**63, 2**63 - 1, "-9223372036854775808"], [2**63, "1x", None]),
     "larger": ([2**64 - 1, "18446744073709551615"], [-1, "-1", 2**64]),
-    "ratio": ([0.25, 1, "NaN"], [1e39, None]),
-    "real": ([1e300, "Infinity", "-Infinity"], ["many", None]),
+    "ratio": ([0.25, 1], [1e39, "NaN", None]),
+    "real": ([1e300], ["many", "Infinity", "-Infinity", None]),
     "text": (["zoë", {"base64": "/wA="}], [1, {}, {"base64": "", "more": 1}]),
     "wide": ([[8364]], ["€", [65536]]),
-    "paint": ([0, 255], ["red", 256]),
+    "paint": ([0, "green"], ["blue", 2, 256]),
     "delay": ([3], ["3s"]),
     "numbers": ([[], [5]], [5, ["five"]]),
     "marks": ([[True, False]], [[1]]),
@@ -141,9 +141,9 @@ class TypesTest(unittest.TestCase):
 
         printed = self.call("POST", EVERYTHING, {})
         described = defaults("kinds.Everything-Input")
-        self.assertEqual(set(printed) - set(described), {"tree", "root", "boxes", "record"})
+        self.assertEqual(set(printed) - set(described), {"@choice-type", "tree", "root", "boxes", "record"})
         self.assertEqual(described, {name: printed[name] for name in described})
-        self.assertEqual((described["delay"], described["limit"], described["paint"]), (900, 10, 1))
+        self.assertEqual((described["delay"], described["limit"], described["paint"]), (900, 10, "green"))
         self.assertEqual(defaults("kinds.Credit-Input"), {"amount": 7})
         self.assertEqual(defaults("kinds.Everything.root-Input"), {"name": "new", "folders": [], "links": []})
 

@@ -204,7 +204,8 @@ class BackupTest(unittest.TestCase):
         shop = self.enterContext(Shop(1))
         shop.open()
         [node] = shop.nodes
-        placed = node.ok("POST", "/keyspaces/orders/actors/orders/Place?wait_for=Failed", {"order": "o1"})
+        placed = node.ok("POST", "/keyspaces/orders/actors/orders/Place?wait_for=Failed",
+                         {"order": "o1", "customer": "ada", "item": "none", "price": 0})
         keyspace(shop, "backup", "orders", "saved")
         keyspace(shop, "restore", "copy", "saved")
         for name, status in ("copy", 200), ("amounts", 400):

@@ -370,10 +370,11 @@ class ShopTest(unittest.TestCase):
     def test_orders_are_placed_and_mailed_by_two_workers_while_a_node_fails(self):
         cluster, bought, mails = self.client(), [], ([], [])
         orders = cluster.actor("orders")
+        lamp = {"customer": "ada", "item": "lamp", "price": 0}
 
         def buy():
             order = {"order": f"o{len(bought)}"}
-            orders.call_and_wait("Place", order | {"customer": "ada", "item": "lamp"}, "Reserved")
+            orders.call_and_wait("Place", order | lamp, "Reserved")
             bought.append(orders.call_and_wait("Pay", order, ["Paid", "Failed"]))
             self.assertEqual((bought[-1].name, bought[-1].body), ("Paid", order | {"customer": "ada"}))
 
@@ -382,11 +383,11 @@ class ShopTest(unittest.TestCase):
         self.assertRaisesRegex(quorate.Refused, "order is unknown", orders.call, "Pay", {"order": "none"})
         self.assertRaisesRegex(quorate.Refused, "Payed", orders.consume, "c", "Payed", print)
         late_events = orders.events("late")
-        late = "Place", {"order": "late", "item": "lamp"}, "Paid"
+        late = "Place", {"order": "late"} | lamp, "Paid"
         with self.assertRaises(quorate.Pending) as pending:
             orders.call_and_wait(*late, timeout=0.6)
         for order, awaited, code in ("c1", "Reserved", 0), ("c2", "Paid", 4):
-            result = self.shop.cli("actor", "call", "orders", "Place", f'{{"order":"{order}","item":"lamp"}}',
+            result = self.shop.cli("actor", "call", "orders", "Place", json.dumps({"order": order} | lamp),
                                    "--keyspace=orders", f"--wait-for={awaited}",
                                    f"--timeout={1 if code else TIMEOUT_SECONDS}s")
             self.assertEqual((result.returncode, b"Reserved" in result.stdout), (code, not code), result)

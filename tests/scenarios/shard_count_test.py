@@ -87,7 +87,8 @@ class RestoredTest(unittest.TestCase):
 
     def test_workers_and_waits_continue(self) -> None:
         def place(order: str) -> quorate.Event:
-            return orders.call_and_wait("Place", {"order": order}, "Failed", idempotency_key=order)
+            body = {"order": order, "customer": "ada", "item": "none", "price": 0}
+            return orders.call_and_wait("Place", body, "Failed", idempotency_key=order)
 
         def buy(names: list[str]) -> None:
             for name in names:

@@ -308,15 +308,14 @@ class DiskTest(WorkflowCase):
 
 
 class OperatorTest(WorkflowCase):
-    def test_a_check_lists_a_changed_message_and_fails_only_if_it_is_strict(self):
+    def test_a_check_lists_a_changed_message_and_fails(self):
         self.open()
         self.confirmed("a", 2)
         self.cli("workflow", "check", "trip", "--strict")
         self.node.stop().start(program=PROGRAM, WORKFLOWS="renumbered").wait_until_ready()
-        self.assertRegex(self.cli("workflow", "check", "trip"),
-                         r"(?s)a\trunning\tStep 2 .* another message.*1 run would continue")
-        self.cli("workflow", "check", "trip", "--strict", code=1)
-        self.assertEqual([run["continues"] for run in self.trips.runs(check=True)], [True])
+        self.assertRegex(self.cli("workflow", "check", "trip", code=1),
+                         r"a\trunning\tStep 2 .* another message")
+        self.assertEqual([run.get("continues", False) for run in self.trips.runs(check=True)], [False])
 
     def test_a_wait_in_a_noexcept_function_stops_its_run_and_no_node(self):
         self.open(size=3, WORKFLOWS="noexcept")

@@ -89,8 +89,10 @@ TEST_CASE("the bank's auctions keep their invariants through splits") {
 TEST_CASE("a split of actors without rules is refused by name, and the bank goes on") {
   if (run_options_of_environment().one_run())
     return;
-  const auto result = bank::run_bank(bank::with_bank(quiet_split(1, 2, 4)), protocol_of(1),
-                                     {.simulation = traced(), .has_split_rules = false});
+  auto plan = bank::with_bank(quiet_split(1, 2, 4));
+  plan.level = 9;
+  const auto result =
+      bank::run_bank(plan, protocol_of(1), {.simulation = traced(), .has_split_rules = false});
   REQUIRE_MESSAGE(result.ok, result.failure);
   const auto& settings = result.map->find("k")->settings;
   CHECK(settings.shards() == 2);

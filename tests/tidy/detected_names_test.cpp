@@ -38,8 +38,9 @@ std::string names_in(std::initializer_list<const char*> folders, const std::rege
 TEST_CASE("the framework gives no further member of a user's class a meaning") {
   const std::regex member{R"(\b(?:Class|Pool|Flow|Message|Value|T)::(?:template )?([a-z_]+))"};
   CHECK(names_in({"quorate", "runtime/framework/replicated"}, member) ==
-        "asked default_instance descriptor frees_space handle idempotent internal key key_type keyspace "
-        "mapped_type message message_name question_type run signals split stored value_type version");
+        "asked default_instance descriptor frees_space handle idempotent in_every_keyspace internal key "
+        "key_type keyspace mapped_type message message_name period question_type rep run signals split "
+        "stored value_type version");
 }
 
 TEST_CASE("no further message name is built in") {

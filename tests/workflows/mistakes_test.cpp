@@ -67,19 +67,21 @@ std::int64_t value_without_exceptions(const quorate::step_result<std::int64_t>& 
 
 }  // namespace
 
-TEST_CASE("a check lists the runs whose recorded steps now send other messages, and they continue") {
+TEST_CASE("a check lists the runs whose recorded steps now send other messages, which a retry can accept") {
   office o{paying(2)};
   start_paying_runs(o);
   CHECK(checked_runs(o).empty());
-  o.cluster.upgrade(release(paying(3)));
+  o.deploy(paying(3));
   std::vector<std::string> listed;
   for (const auto& run : checked_runs(o)) {
     listed.push_back(run.key);
-    CHECK(run.continues);
+    CHECK(!run.continues);
     CHECK_MESSAGE(contains(run.problem, "but this program sends another message there"), run.problem);
   }
   CHECK(listed == changed_runs());
   REQUIRE(o.cluster.call(o.runs, Say{"ask", "done"}));
+  CHECK(o.show("ask").status == quorate::run_status::stopped);
+  REQUIRE(o.cluster.call(o.runs, quorate::retry_run{.key = "ask", .accept_changes = true}));
   CHECK(o.result("ask") == "done");
 }
 

@@ -15,6 +15,7 @@ struct new_fields {
   std::string name;
   int limit = 7;
   QUORATE_FIELDS(new_fields, name, limit)
+  QUORATE_DEFAULTS(limit)
 };
 
 template <class Fields>

@@ -110,6 +110,10 @@ time_point courier::deliver(const store_view& rows, const effect_wire::Head& hea
     again_at = std::min(again_at, gather_until_);
   for (auto one = lanes_.begin(); one != lanes_.end();) {
     auto& [to, waiting] = *one;
+    if (head.is_isolated() && to.first != own_keyspace_) {
+      ++one;
+      continue;
+    }
     if (waiting.send_at <= now)
       send_next(rows, to, waiting, send, now);
     if (!waiting.numbers.empty())

@@ -159,6 +159,11 @@ bool repair_one(machine_state& rows, effect_tables& tables, const Repair& repair
       return false;
     head.set_paused(!head.paused());
     return true;
+  case Repair::CONNECT:
+    if (!head.is_isolated())
+      return false;
+    head.clear_is_isolated();
+    return true;
   case Repair::RESET_FENCES:
     return rows.level() >= pools_level && reset_fences(rows, repair.name());
   case Repair::SKIP:

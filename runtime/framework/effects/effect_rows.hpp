@@ -42,6 +42,8 @@ inline constexpr std::string_view inspection_query = "\200l";
 
 /// The same, and the response is an Entity.
 inline constexpr std::string_view entity_query = "\200n";
+/// The same for the entries of an actor's own maps whose keys belong to other shards.
+inline constexpr std::string_view misplaced_query = "\200m";
 /// For a user who may read those keys. An EntityList follows, and the response is EntityKeys.
 inline constexpr std::string_view entity_list_query = "\200k";
 
@@ -58,6 +60,13 @@ inline constexpr std::string_view last_event_query = "\200e";
   return request.ParseFromArray(body.data(), static_cast<int>(body.size()))
              ? std::optional{std::move(request)}
              : std::nullopt;
+}
+
+/// Whether a command without the service's number has only Request::schema. It is not parsed, as it may be large.
+[[nodiscard]] inline bool is_schema_request(std::string_view body) {
+  constexpr auto length_delimited = 2;
+  return body.starts_with(effects_request_tag) &&
+         body.substr(1).starts_with(static_cast<char>(effect_wire::Request::kSchema << 3 | length_delimited));
 }
 
 /// Returns "ACTOR/KEY", which decides the shard.
@@ -85,6 +94,10 @@ inline constexpr std::string_view fence = "\1f";       ///< + "SINGLETON/ACTOR" 
 inline constexpr std::string_view pruning = "\1s";
 /// Exists while the shard is prepared for a split.
 inline constexpr std::string_view prepared = "\1r";
+/// Exists from feature level 10 on.
+inline constexpr std::string_view has_schema_level = "\1l";
+/// + an actor's name: a Move; and then + "/" + number: a Letter that waits for its end
+inline constexpr std::string_view move = "\1v";
 /// Never stored. A view for queries returns its node's estimate of the time under this key.
 inline constexpr std::string_view query_time = "\1q";
 /// The same for the name of the query's authenticated sender.

@@ -2,12 +2,14 @@
 #include "runtime/framework/effects/effects_driver.hpp"
 
 #include "actors/disk_backed.hpp"
+#include "actors/fatal_storage_error.hpp"
 #include "actors/machine_extensions.hpp"
 #include "runtime/framework/effects/effect_tables.hpp"
 #include "runtime/framework/effects/service_rows.hpp"
 #include "runtime/framework/effects/workflow_requests.hpp"
 #include "runtime/framework/replicated/actor_features.hpp"
 #include "runtime/shards/keyspace_messages.hpp"
+#include "runtime/state/machine_view.hpp"
 
 namespace quorate {
 
@@ -35,6 +37,8 @@ effects_driver::setup effects_driver::setup_for(node_id self, const shards::Shar
     for (const auto& [feature, version] : program->features())
       if (version > 1 && actor_features::is_actor(feature))
         own.versioned_actors.push_back(feature);
+  if (row == nullptr)
+    own.program = program_features::of(machine);
   return own;
 }
 
@@ -82,6 +86,26 @@ effects_driver::output effects_driver::step(const store_view& state, std::span<c
   run_timers(members, patience, now, out);
   carry_letters(rows, members, patience, now, out);
   return out;
+}
+
+std::optional<payload> effects_driver::record_schema(const store_view& state, duration patience,
+                                                     time_point now, output& out) {
+  if (setup_.program == nullptr)
+    return std::nullopt;
+  const machine_view rows{state};
+  auto command = setup_.program->unrecorded_schema(rows);
+  if (!command) {
+    // If an administrator replaces the record now, this node neither stops nor undoes that.
+    setup_.program = nullptr;
+    return std::nullopt;
+  }
+  const auto is_due = record_at_ <= now;
+  if (const auto conflict = is_due ? setup_.program->check_schema(rows, true) : status{})
+    fatal_storage_error(conflict->message);
+  if (is_due)
+    record_at_ = now + patience;
+  out.again_at = std::min(out.again_at, record_at_);
+  return is_due ? std::move(command) : std::nullopt;
 }
 
 event_trimmer::output effects_driver::trim_events(store& state, std::span<const member> members,

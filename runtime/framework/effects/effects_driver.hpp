@@ -2,7 +2,7 @@
 // Decides when a member of a group proposes its due timers and delivers its messages.
 #pragma once
 
-#include "actors/state_machine.hpp"
+#include "actors/program_features.hpp"
 #include "runtime/framework/effects/courier.hpp"
 #include "runtime/framework/effects/duty_turn.hpp"
 #include "runtime/framework/effects/event_retention.hpp"
@@ -26,6 +26,7 @@ public:
     group_id group = {};
     shard_selector own_shard = {};
     std::vector<std::string> versioned_actors = {};  ///< those of this program whose version is above 1
+    const program_features* program = nullptr;       ///< set in group 0, which records its schema
   };
   struct output {
     std::vector<client_request> requests;  ///< for group 0 unless they name a keyspace
@@ -48,6 +49,10 @@ public:
   /// `state` is the replica's whole store. \pre this node is one of `members`, and `clock` has its time
   [[nodiscard]] output step(const store_view& state, std::span<const member> members, duration patience,
                             time_point now);
+  /// Returns a command that records more of this program's schema, if one is due. Stops the node if another program has
+  /// recorded a conflicting one since this one's start.
+  [[nodiscard]] std::optional<payload> record_schema(const store_view& state, duration patience,
+                                                     time_point now, output& out);
   /// See duty_roster.
   void set_standing(node_id first, bool is_slow) {
     first_ = first;
@@ -86,6 +91,7 @@ private:
   duty_turn carrying_;
   courier courier_{setup_.own_shard.keyspace};
   event_trimmer trimmer_;
+  time_point record_at_{};
 };
 
 }  // namespace quorate

@@ -3,6 +3,8 @@
 
 #include "actors/wording.hpp"
 #include "runtime/framework/effects/shard_lineage.hpp"
+#include "runtime/framework/replicated/event_types.hpp"
+#include "runtime/framework/schema/stored_type.hpp"
 #include "runtime/state/store_keys.hpp"
 
 #include <algorithm>
@@ -16,6 +18,9 @@ namespace {
 constexpr int consumer_types_max = 256;
 /// A released lease is reserved for its successor this long.
 constexpr std::uint64_t hand_over_ms = 2'000;
+// One command looks at this many events for a consumer, and offers it this much again.
+constexpr std::size_t examined_events_max = 20'000;
+constexpr std::size_t backfilled_bytes_max = std::size_t{1} << 20;
 
 bool is_full(const effect_wire::Head& head, const event_retention& retention) {
   return head.events() >= std::max(retention.events_max, head.retention().events_max()) ||
@@ -68,7 +73,10 @@ std::uint64_t handled_position(const store_view& rows, const effect_wire::Head& 
   auto handled = head.event_last();
   rows.scan(effect_rows::consumer, store_keys::end_of(effect_rows::consumer),
             [&](std::string_view, std::string_view row) {
-              handled = std::min(handled, effect_rows::parse<effect_wire::Consumer>(row).cursor());
+              const auto consumer = effect_rows::parse<effect_wire::Consumer>(row);
+              handled = std::min(handled, consumer.cursor());
+              for (const auto& backfill : consumer.backfills())
+                handled = std::min(handled, backfill.after());
               return true;
             });
   return handled;
@@ -151,6 +159,60 @@ std::optional<std::string> event_table::add_recorded_types(effect_wire::Request:
   return std::nullopt;
 }
 
+std::optional<std::string> event_table::stranded_type(const std::string& actor,
+                                                      const effect_wire::Consumer& consumer) const {
+  std::set<std::string> gone{consumer.types().begin(), consumer.types().end()};
+  for (const auto name : event_type_names())
+    gone.erase(name());
+  std::optional<std::string> found;
+  if (std::size_t examined = 0; !gone.empty() && consumer.cursor() < head_.event_last())
+    rows_.scan(effect_rows::key(effect_rows::event, consumer.cursor() + 1),
+               store_keys::end_of(effect_rows::event), [&](std::string_view, std::string_view row) {
+                 const auto event = effect_rows::parse<effect_wire::Event>(row);
+                 if (event.from().actor() == actor && gone.contains(event.type()))
+                   found = event.type();
+                 return !found && ++examined < examined_events_max;
+               });
+  return found;
+}
+
+void event_table::backfill(effect_wire::Consumer& consumer, const effect_wire::Request::Consume& request) {
+  auto& todo = *consumer.mutable_backfills(0);
+  std::vector<effect_wire::Letter> missed;
+  std::size_t examined = 0;
+  std::size_t bytes = 0;
+  auto reached = todo.last();
+  rows_.scan(effect_rows::key(effect_rows::event, todo.after() + 1),
+             effect_rows::key(effect_rows::event, todo.last() + 1),
+             [&](std::string_view, std::string_view row) {
+               const auto event = effect_rows::parse<effect_wire::Event>(row);
+               if (std::ranges::contains(todo.types(), event.type()) && !is_foreign_event(head_, event))
+                 if (auto letter = as_dead_letter(event, consumer, request)) {
+                   bytes += row.size();
+                   missed.push_back(std::move(*letter));
+                 }
+               if (++examined < examined_events_max && missed.size() < consumer_jobs_max &&
+                   bytes < backfilled_bytes_max)
+                 return true;
+               reached = event.position();
+               return false;
+             });
+  for (auto& letter : missed)
+    offer_again(consumer, std::move(letter));
+  todo.set_after(reached);
+  if (reached == todo.last())
+    consumer.mutable_backfills()->DeleteSubrange(0, 1);
+}
+
+void event_table::offer_again(effect_wire::Consumer& consumer, effect_wire::Letter letter) {
+  letter.clear_reason();
+  effect_wire::Event event;
+  *event.mutable_from() = letter.to();
+  *event.mutable_retried() = std::move(letter);
+  append(std::move(event));
+  consumer.set_retried_last(head_.event_last());
+}
+
 std::variant<event_table::cursor_row, failure>
 event_table::find_cursor(const effect_wire::Request::Consume& request) const {
   const auto& types = request.types();
@@ -159,6 +221,7 @@ event_table::find_cursor(const effect_wire::Request::Consume& request) const {
   auto cursors = cursors_of(request);
   if (!cursors.empty() && !types.empty())
     key += '#' + types[0];
+  const auto siblings = cursors;
   std::erase_if(cursors, [&](const cursor_row& row) {
     const auto& recorded = row.second.types();
     return types.empty() ? row.first != key
@@ -171,6 +234,14 @@ event_table::find_cursor(const effect_wire::Request::Consume& request) const {
                    "The consumer " + quoted(request.name()) +
                        " has other event types, so this worker would skip events. Take all types of one "
                        "cursor in quorate actor consumers, or use another name."};
+  for (const auto& [other, consumer] : rows_.level() >= schema_level ? siblings : std::vector<cursor_row>{})
+    if (const auto type = stranded_type(request.actor(), consumer))
+      return failure{
+          errc::precondition_failed,
+          "The consumer " + quoted(request.name()) + " has not handled all events of the type " +
+              quoted(*type) +
+              ", which this program no longer publishes. If it was renamed, keep its `message_name`. "
+              "Otherwise let a worker for that type finish them."};
   std::size_t count = 0;
   rows_.scan(of_actor, store_keys::end_of(of_actor),
              [&](std::string_view, std::string_view) { return ++count < consumers_of_actor_max; });
@@ -257,12 +328,7 @@ bool event_table::retry(effect_wire::Letter dead) {
       continue;
     // A full table takes it too: it only moves within the group.
     static_cast<void>(make_room());
-    dead.clear_reason();
-    effect_wire::Event event;
-    *event.mutable_from() = dead.to();
-    *event.mutable_retried() = std::move(dead);
-    append(std::move(event));
-    consumer.set_retried_last(head_.event_last());
+    offer_again(consumer, std::move(dead));
     rows_.put(std::move(key), consumer.SerializeAsString());
     return true;
   }
@@ -300,6 +366,15 @@ std::variant<effect_wire::Grant, failure> event_table::consume(effect_wire::Requ
   const auto before = consumer.cursor();
   const auto epoch_before = consumer.epoch();
   auto grant = update_lease(consumer, request);
+  if (rows_.level() >= schema_level && !consumer.types().empty() &&
+      request.types_size() > consumer.types_size()) {
+    auto& gained = *consumer.add_backfills();
+    for (const auto& type : types)
+      if (!std::ranges::contains(consumer.types(), type))
+        gained.add_types(type);
+    gained.set_after(std::min(std::max(request.start_after(), head_.event_erased()), before));
+    gained.set_last(before);
+  }
   if (!types.empty())
     *consumer.mutable_types() = request.types();
   if (has_recorded_types)
@@ -311,6 +386,8 @@ std::variant<effect_wire::Grant, failure> event_table::consume(effect_wire::Requ
       if (auto failed = update_jobs(consumer, request, before))
         return std::move(*failed);
     *grant.mutable_jobs() = consumer.jobs();
+    if (!consumer.backfills().empty())
+      backfill(consumer, request);
   }
   if (grant.epoch() != 0 || (is_shared && !request.release()))
     rows_.put(std::move(key), consumer.SerializeAsString());

@@ -66,6 +66,12 @@ private:
 
   /// Returns the row "NAME", and the rows "NAME#TYPE" of workers that use this name for other types.
   [[nodiscard]] std::vector<cursor_row> cursors_of(const effect_wire::Request::Consume& request) const;
+  /// Returns a type that this program does not publish, and of which the consumer has an unhandled event.
+  [[nodiscard]] std::optional<std::string> stranded_type(const std::string& actor,
+                                                         const effect_wire::Consumer& consumer) const;
+  /// Offers the consumer the next events that its cursor had passed before it took their type. \pre it has a Backfill
+  void backfill(effect_wire::Consumer& consumer, const effect_wire::Request::Consume& request);
+  void offer_again(effect_wire::Consumer& consumer, effect_wire::Letter letter);
   /// Adds the request's `recorded_types` to its `types`. Returns the first that no cursor has recorded, if any.
   [[nodiscard]] std::optional<std::string> add_recorded_types(effect_wire::Request::Consume& request) const;
   /// Returns the row for the request's types, which may not be stored yet.

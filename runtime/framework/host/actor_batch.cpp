@@ -10,10 +10,16 @@
 #include "runtime/framework/effects/shard_lineage.hpp"
 #include "runtime/framework/effects/singleton_leases.hpp"
 #include "runtime/framework/effects/workflow_requests.hpp"
+#include "runtime/framework/host/actor_move.hpp"
+#include "runtime/framework/host/actor_placement.hpp"
 #include "runtime/framework/host/actor_split.hpp"
 #include "runtime/framework/host/entity_admin.hpp"
+#include "runtime/framework/host/program_schema.hpp"
 #include "runtime/framework/replicated/actor_features.hpp"
+#include "runtime/framework/replicated/handler_level.hpp"
 #include "runtime/framework/replicated/pool_interface.hpp"
+#include "runtime/framework/schema/encoding_scope.hpp"
+#include "runtime/framework/schema/shape_change.hpp"
 #include "runtime/shards/shard_ancestry.hpp"
 
 namespace quorate {
@@ -39,8 +45,10 @@ machine_answer call_handler(const message_handler& handler, const handler_call& 
   } catch (const effect_refused& e) {
     return {e.code, e.what()};
   }
-  return {errc::invalid_command, "The message " + quoted(handler.name) + " for the actor " +
-                                     quoted(call.actor) + std::string{failure_texts::malformed}};
+  return {errc::invalid_command,
+          "The message " + quoted(handler.name) + " for the actor " + quoted(call.actor) +
+              (call.fault == nullptr || call.fault->empty() ? std::string{failure_texts::malformed}
+                                                            : " is malformed: " + *call.fault + ".")};
 }
 
 std::uint64_t identity_of(std::uint64_t first, std::uint64_t second, std::uint64_t third) {
@@ -77,6 +85,7 @@ std::optional<machine_answer> check_consumed_shards(const effect_wire::Request::
 }  // namespace
 
 machine_answer run_handler(const message_handler& handler, const handler_call& call) {
+  const detail::encoding_scope of_level{{.keeps_order = level_of(call) >= schema_level}};
   execution_scope::enter_handler(call.actor, handler.name);
   auto answer = call_handler(handler, call);
   execution_scope::leave_handler();
@@ -85,30 +94,6 @@ machine_answer run_handler(const message_handler& handler, const handler_call& c
 
 machine_answer malformed_envelope() {
   return {errc::invalid_command, "The request for an actor is malformed, or a name or its key is too long."};
-}
-
-std::string where_to_reach(const replicated_actor& actor, const std::string& kind) {
-  const auto lead = "The " + kind + " " + quoted(actor.name) + " runs ";
-  const auto keyspace = actor.keyspace.value_or("");
-  const auto path = "/" + kind + "s/" + actor.name;
-  if (keyspace.empty())
-    return lead + "outside keyspaces" + std::string{failure_texts::misplaced} + path + ", or no --keyspace.";
-  return lead + "in the keyspace " + quoted(keyspace) + std::string{failure_texts::misplaced} +
-         "/keyspaces/" + keyspace + path + ", or --keyspace=" + keyspace + ".";
-}
-
-std::optional<machine_answer> check_placement(const replicated_actor& actor, const group_location& at,
-                                              const store_view& rows, std::uint32_t level) {
-  // Every replica's program has the enabled features, so all of them name the same keyspace.
-  if (!actor.keyspace || *actor.keyspace == at.keyspace ||
-      actor_features::version_of(rows, actor_features::placement(actor.name, *actor.keyspace)) == 0)
-    return std::nullopt;
-  // Data from before the class had a keyspace must stay reachable.
-  if (actor_features::has_rows(rows, actor.name))
-    return std::nullopt;
-  if (level >= actor_lifecycle_level && is_copy_of(read_effects_head(rows), *actor.keyspace))
-    return std::nullopt;
-  return machine_answer{errc::invalid_command, where_to_reach(actor, actor.workflow ? "workflow" : "actor")};
 }
 
 // --- handlers ------------------------------------------------------------------------------------
@@ -163,16 +148,29 @@ actor_meter* actor_batch::meter_of(const replicated_actor* actor) const {
 }
 
 actor_batch::command_type actor_batch::describe(std::string_view actor, std::string_view message,
-                                                std::uint32_t enabled) const {
+                                                std::uint32_t enabled) {
   const auto* own = find_actor(actors_, actor);
   if (own == nullptr)
     return {enabled};
-  const auto is_elsewhere =
-      own->keyspace && *own->keyspace != at_.keyspace && state_.level() >= actor_effects_level;
-  const auto feature = actor_features::read(state_, actor);
-  command_type type{
-      enabled,       feature.version,          own->find(message),  is_elsewhere ? own : nullptr,
-      meter_of(own), feature.has_foreign_rows, feature.is_prepared, own->workflow != nullptr};
+  auto feature = actor_features::read(state_, actor);
+  const auto may_be_elsewhere =
+      feature.has_moved || (is_elsewhere(*own, at_.keyspace) && state_.level() >= actor_effects_level);
+  const auto position = static_cast<std::size_t>(own - actors_.data());
+  if (!at_.keyspace.empty() && state_.level() >= schema_level && feature.version != 0 &&
+      feature.schema != schema_.hash_for(position)) {
+    schema_.record_in_shard(position, state_);
+    feature.schema = schema_.hash_for(position);
+    actor_features::write(state_, actor, feature);
+  }
+  command_type type{enabled,
+                    feature.version,
+                    own->find(message),
+                    own,
+                    may_be_elsewhere,
+                    meter_of(own),
+                    feature.has_foreign_rows,
+                    feature.is_prepared,
+                    own->workflow != nullptr};
   if (type.handler != nullptr)
     type.calls = &type.meter->of(*own, *type.handler);
   return type;
@@ -191,8 +189,10 @@ const actor_batch::command_type& actor_batch::look_up(const actor_envelope& enve
 machine_answer actor_batch::invoke(const command_type& type, const actor_envelope& envelope,
                                    const command_effects::cause& why, bool is_local) {
   ENSURE(type.handler != nullptr, "the enabled command " + quoted(envelope.message_name) + " has no handler");
-  if (type.placed != nullptr && !is_local)
-    if (auto refusal = check_placement(*type.placed, at_, state_, state_.level()))
+  // A letter that was addressed before a move, or to a class without a keyspace, has no other place to go.
+  if (type.may_be_elsewhere && !is_local &&
+      (why.is_client || (type.actor->keyspace && !actor_features::read(state_, envelope.actor).has_moved)))
+    if (auto refusal = check_placement(*type.actor, at_, state_, state_.level()))
       return std::move(*refusal);
   if (guard_ == nullptr)
     return run_and_commit(type, envelope, why, is_local);
@@ -219,6 +219,11 @@ machine_answer actor_batch::run_and_commit(const command_type& type, const actor
   try {
     handler_call call{envelope.actor, envelope.key,       envelope.message, pending_,
                       &pending_,      type.actor_version, &effects,         is_local};
+    std::string fault;
+    call.definition = type.actor;
+    call.is_in_keyspace = !at_.keyspace.empty();
+    if (why.is_client && state_.level() >= schema_level)
+      call.fault = &fault;
     if (type.has_foreign_rows)
       call.is_foreign = foreign_row_test(at_.shard, at_.shards, state_);
     answer = run_handler(*type.handler, call);
@@ -302,12 +307,20 @@ machine_answer actor_batch::execute_request(const command_view& command) {
   const auto& request = *parsed;
   if (request.has_ack())
     acknowledge(request);
+  else if (schema_wire::Schema offered; request.has_schema() && state_.level() >= schema_level)
+    return {offered.ParseFromString(request.schema()) && is_well_formed(offered) &&
+                    record_schema(state_, offered)
+                ? errc::ok
+                : errc::precondition_failed,
+            {}};
   else if (command.time_ms == 0)
     return {errc::overloaded, "The command has no time."};
   else if (request.has_consume())
     return consume(request.consume(), command.time_ms);
   else if (request.repair().action() == effect_wire::Repair::CORRECT && state_.level() >= entity_admin_level)
-    return correct_entity(request.repair(), state_, at_);
+    return correct_entity(request.repair(), state_, at_, find_actor(actors_, request.repair().of().actor()));
+  else if (request.repair().action() > effect_wire::Repair::CONNECT && state_.level() >= schema_level)
+    return change_actor(request.repair(), command.time_ms);
   else if (request.has_repair())
     return {errc::ok, repair(request.repair(), command.time_ms).SerializeAsString()};
   else
@@ -390,9 +403,12 @@ effect_wire::Receipt actor_batch::deliver(const effect_wire::Request::Deliver& r
       // During an upgrade, the source may have enabled the command earlier than this group.
       const auto needed =
           letter.to().has_key() && !letter.returned() ? actor_features::keyed : actor_features::unkeyed;
-      if (has_done_enough() || !at_.holds(letter.to()) ||
-          (letter.has_ask() && state_.level() < workflows_level) ||
-          actor_features::version_for_actors(state_, letter.to().actor(), letter.type()) < needed)
+      const auto is_enabled =
+          letter.type() == parcel_type
+              ? state_.level() >= schema_level && actor_features::version_of(state_, letter.to().actor()) != 0
+              : actor_features::version_for_actors(state_, letter.to().actor(), letter.type()) >= needed;
+      if (has_done_enough() || !at_.holds(letter.to()) || !is_enabled ||
+          (letter.has_ask() && state_.level() < workflows_level))
         break;
       if (!run_letter(letter, time_ms))
         break;
@@ -450,6 +466,26 @@ effect_wire::Repaired actor_batch::repair(const effect_wire::Repair& request, st
   return result;
 }
 
+machine_answer actor_batch::change_actor(const effect_wire::Repair& request, std::uint64_t time_ms) {
+  using effect_wire::Repair;
+  types_.clear();
+  const auto action = request.action();
+  const auto is_in_group_0 = at_.keyspace.empty();
+  if (action == Repair::MOVE && is_in_group_0 && !request.name().empty())
+    return move_actor(request, state_, time_ms, index_.value);
+  if (action == Repair::OPEN && !is_in_group_0)
+    return open_moved_actor(request, state_, at_);
+  effect_wire::Repaired result;
+  if (schema_wire::Schema given; action == Repair::REPLACE_SCHEMA && is_in_group_0 &&
+                                 given.ParseFromString(request.row()) && is_well_formed(given))
+    result.set_count(replace_schema(state_, given));
+  else if (action == Repair::FORGET_TYPE)
+    result.set_count(type_record::forget(state_, request.of().actor(), request.name()));
+  else
+    return malformed_envelope();
+  return {errc::ok, result.SerializeAsString()};
+}
+
 void actor_batch::acknowledge(const effect_wire::Request& request) {
   effect_tables tables{state_};
   const auto& numbers = request.ack().numbers();
@@ -465,9 +501,17 @@ machine_answer actor_batch::try_letter(const effect_wire::Letter& letter, const 
   const actor_envelope envelope{to.actor(), letter.type(),
                                 to.has_key() ? std::optional<std::string_view>{to.key()} : std::nullopt,
                                 letter.body()};
+  if (letter.type() == parcel_type) {
+    types_.clear();
+    return unpack_parcel(letter, state_, at_, why.time_ms);
+  }
+  const auto type = describe(to.actor(), letter.type(), actor_features::keyed);
+  if (type.may_be_elsewhere && at_.keyspace.empty() && actor_features::read(state_, to.actor()).has_moved) {
+    forward_letter(letter, state_, why.time_ms, why.identity);
+    return {};
+  }
   try {
-    auto answer = invoke(describe(to.actor(), letter.type(), actor_features::keyed), envelope, why,
-                         letter.has_timer() || letter.returned());
+    auto answer = invoke(type, envelope, why, letter.has_timer() || letter.returned());
     if (answer.code == errc::invalid_command)
       note_failure(letter, answer.body);
     return answer;

@@ -13,15 +13,11 @@
 
 namespace quorate {
 
+class program_schema;
+
 /// Turns a `rejection` and a malformed message into responses. Other exceptions pass.
 [[nodiscard]] machine_answer run_handler(const message_handler& handler, const handler_call& call);
 [[nodiscard]] machine_answer malformed_envelope();
-/// The error message for a request that has reached another group than the one that its actor is bound to.
-[[nodiscard]] std::string where_to_reach(const replicated_actor& actor, const std::string& kind = "actor");
-/// Returns the response for a message that has reached another group than its actor's; nothing if it may run here.
-[[nodiscard]] std::optional<machine_answer> check_placement(const replicated_actor& actor,
-                                                            const group_location& at, const store_view& rows,
-                                                            std::uint32_t level);
 
 /// Executes the commands of one batch.
 /// Invariant: a handler's rows, timers and messages are written together or not at all. A timer or letter is consumed
@@ -30,9 +26,9 @@ namespace quorate {
 class actor_batch {
 public:
   /// `client_time` sums the time of the group's handlers for clients, until it is granted to timers or messages.
-  actor_batch(std::span<const replicated_actor> actors, actor_meters& meters, const group_location& at,
-              log_index index, machine_state& state, duration& client_time)
-      : actors_(actors), meters_(meters), at_(at), index_(index), state_(state),
+  actor_batch(std::span<const replicated_actor> actors, const program_schema& schema, actor_meters& meters,
+              const group_location& at, log_index index, machine_state& state, duration& client_time)
+      : actors_(actors), schema_(schema), meters_(meters), at_(at), index_(index), state_(state),
         pending_(&state, state.level()), client_time_(client_time) {}
 
   /// The response to a Tick or Deliver has a TurnReport in `shown`, which is not stored.
@@ -43,7 +39,8 @@ private:
     std::uint32_t enabled = 0;
     std::uint32_t actor_version = 0;
     const message_handler* handler = nullptr;
-    const replicated_actor* placed = nullptr;  ///< set if the actor belongs to another keyspace
+    const replicated_actor* actor = nullptr;
+    bool may_be_elsewhere = false;  ///< the actor belongs to another keyspace, or has been moved
     actor_meter* meter = nullptr;
     bool has_foreign_rows = false;
     bool is_prepared = false;
@@ -57,8 +54,9 @@ private:
     bool has_used_allowance = false;
   };
 
+  /// In a shard, it records the actor's schema if this program has not done so yet.
   [[nodiscard]] command_type describe(std::string_view actor, std::string_view message,
-                                      std::uint32_t enabled) const;
+                                      std::uint32_t enabled);
   [[nodiscard]] const command_type& look_up(const actor_envelope& envelope);
   [[nodiscard]] machine_answer invoke(const command_type& type, const actor_envelope& envelope,
                                       const command_effects::cause& why, bool is_local);
@@ -86,6 +84,8 @@ private:
                                              std::uint64_t time_ms);
   [[nodiscard]] machine_answer consume(const effect_wire::Request::Consume& request, std::uint64_t time_ms);
   [[nodiscard]] effect_wire::Repaired repair(const effect_wire::Repair& request, std::uint64_t time_ms);
+  /// Executes the repairs of feature level 10 that do not concern the tables of effects.
+  [[nodiscard]] machine_answer change_actor(const effect_wire::Repair& request, std::uint64_t time_ms);
   void acknowledge(const effect_wire::Request& request);
   /// Runs the letter's handler. If that fails, the letter is returned to its sender or kept as a dead letter.
   /// Returns false, and changes nothing, if it must wait for the end of a split.
@@ -95,6 +95,7 @@ private:
   void note_failure(const effect_wire::Letter& letter, std::string_view why);
 
   std::span<const replicated_actor> actors_;
+  const program_schema& schema_;
   actor_meters& meters_;
   lap_timer timer_{meters_.clock};
   const group_location& at_;

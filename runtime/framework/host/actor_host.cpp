@@ -8,8 +8,10 @@
 #include "runtime/framework/effects/singleton_leases.hpp"
 #include "runtime/framework/effects/workflow_requests.hpp"
 #include "runtime/framework/host/actor_batch.hpp"
+#include "runtime/framework/host/actor_placement.hpp"
 #include "runtime/framework/host/actor_split.hpp"
 #include "runtime/framework/host/entity_admin.hpp"
+#include "runtime/framework/host/program_schema.hpp"
 #include "runtime/framework/replicated/actor_features.hpp"
 
 namespace quorate {
@@ -60,6 +62,10 @@ std::vector<access_need> actor_needs(access_verb verb, std::string_view request)
 
 }  // namespace
 
+actor_host::actor_host(actor_list actors)
+    : actors_(std::move(actors)), meters_(std::make_shared<actor_meters>(*actors_)),
+      schema_(std::make_shared<const program_schema>(*actors_)) {}
+
 bool actor_host::is_enabled(const store_view& rows, std::string_view actor, std::string_view message) {
   return actor_features::version_of(rows, actor_features::command(actor, message)) != 0;
 }
@@ -77,7 +83,7 @@ void actor_host::apply(log_index index, std::span<const command_view> commands, 
     return;
   }
   const group_location at{keyspace_, shard_, shards_};
-  actor_batch batch{*actors_, *meters_, at, index, state, client_time_};
+  actor_batch batch{*actors_, *schema_, *meters_, at, index, state, client_time_};
   for (const auto& c : commands)
     answers.push_back(batch.execute(c));
 }
@@ -87,9 +93,11 @@ machine_answer actor_host::last_event(std::string_view of_actor, const store_vie
     const auto* actor = find_actor(*actors_, of_actor);
     if (actor == nullptr)
       return unknown_actor(of_actor);
-    if (actor->keyspace.value_or(keyspace_) != keyspace_ && !actor_features::has_rows(view, actor->name) &&
-        !is_copy_of(read_effects_head(view), *actor->keyspace))
-      return {errc::invalid_command, where_to_reach(*actor)};
+    // The events that an actor has published before its move stay here.
+    if (!actor_features::read(view, actor->name).has_moved)
+      if (auto refusal = check_placement(*actor, {keyspace_, shard_, shards_}, view,
+                                         actor->keyspace ? schema_level : level_for_queries(view)))
+        return std::move(*refusal);
   }
   effect_wire::Head head;
   head.set_event_last(read_effects_head(view).event_last());
@@ -105,6 +113,8 @@ machine_answer actor_host::query(std::string_view request, const store_view& vie
     return {errc::ok, read_leases(view).SerializeAsString()};
   if (request == dead_letters_query)
     return {errc::ok, read_dead_letters(view).SerializeAsString()};
+  if (request.starts_with(misplaced_query))
+    return list_misplaced_rows(request.substr(misplaced_query.size()), view, {keyspace_, shard_, shards_});
   if (request.starts_with(entity_list_query))
     return list_entities(request.substr(entity_list_query.size()), view, {keyspace_, shard_, shards_});
   if (request.starts_with(entity_query))
@@ -125,14 +135,18 @@ machine_answer actor_host::query(std::string_view request, const store_view& vie
                                        quoted(envelope->message_name) + " in this node's program."};
   auto& meter = meters_->of[static_cast<std::size_t>(actor - actors_->data())];
   meter.queries.fetch_add(1, std::memory_order_relaxed);
-  if (actor->keyspace)
-    if (auto refusal = check_placement(*actor, {keyspace_, shard_, shards_}, view, actor_lifecycle_level))
+  const auto feature = actor_features::read(view, actor->name);
+  if (feature.has_moved || is_elsewhere(*actor, keyspace_))
+    if (auto refusal = check_placement(*actor, {keyspace_, shard_, shards_}, view, level_for_queries(view)))
       return std::move(*refusal);
   query_effects effects{view, *meters_->outlet};
-  const auto feature = actor_features::read(view, actor->name);
   const auto version = feature.version != 0 ? feature.version : actor->version;
   handler_call call{envelope->actor, envelope->key, envelope->message, view, nullptr, version, &effects,
                     false,           shard_};
+  std::string fault;
+  call.definition = actor;
+  call.is_in_keyspace = !keyspace_.empty();
+  call.fault = &fault;
   if (feature.has_foreign_rows)
     call.is_foreign = foreign_row_test(shard_, shards_, view);
   if (auto* guard = handler_guard::current())
@@ -242,7 +256,7 @@ bool actor_host::frees_space(const command_view& command) const {
   if (const auto request = parse_effects_request(command.body)) {
     if (effect_wire::EntityRow row; request->repair().action() == effect_wire::Repair::CORRECT)
       return row.ParseFromString(request->repair().row()) && !row.has_value();
-    return request->has_consume() ||
+    return request->has_consume() || request->has_schema() ||
            (request->has_repair() && request->repair().action() != effect_wire::Repair::RETRY);
   }
   const auto envelope = parse_envelope(command.body);
@@ -316,6 +330,7 @@ feature_set actor_host::features() const {
 }
 
 void actor_host::enable(const feature_set& common, machine_state& state) const {
+  note_level(state);
   for (const auto& [feature, version] : common)
     if (const auto before = actor_features::read(state, feature); version > before.version) {
       // A command has become internal, or the reverse. Earlier releases stop instead, so this needs no feature level.
@@ -325,7 +340,8 @@ void actor_host::enable(const feature_set& common, machine_state& state) const {
         state.erase(std::string{actor_features::rows} + other);
       const auto is_prepared = actor_features::is_actor(feature) && are_actor_rows_prepared(state);
       actor_features::write(state, feature,
-                            {std::max(version, replaced), before.has_foreign_rows, is_prepared});
+                            {std::max(version, replaced), before.has_foreign_rows, is_prepared,
+                             before.has_moved, before.schema});
     }
 }
 
@@ -335,13 +351,32 @@ status actor_host::check_enabled(const store_view& state) const {
   state.scan(actor_features::rows, actor_features::rows_end, [&](std::string_view key, std::string_view row) {
     const auto feature = key.substr(actor_features::rows.size());
     const auto version = byte_reader{row}.little<std::uint32_t>();
-    if (const auto known = actor_features::version_in(own, feature); known < version)
+    // An actor may leave group 0 without data, or after a move. `check_schema` sees to that.
+    const auto* bound =
+        feature.ends_with('@') ? find_actor(*actors_, feature.substr(0, feature.size() - 1)) : nullptr;
+    if (const auto known = actor_features::version_in(own, feature);
+        known < version && !(bound != nullptr && bound->keyspace && level_for_queries(state) >= schema_level))
       missing = failure{errc::bad_config,
                         "the cluster uses " + describe_feature(feature, version, known != 0) +
                             ", which this program lacks; run this node with the cluster's current program"};
     return !missing;
   });
   return missing;
+}
+
+status actor_host::check_schema(const store_view& state, bool is_group_0) const {
+  if (auto conflict = schema_->check(read_schema(state)))
+    return conflict;
+  return is_group_0 ? check_new_keyspaces(*actors_, state) : status{};
+}
+
+std::optional<payload> actor_host::unrecorded_schema(const store_view& state) const {
+  const auto missing = schema_->unrecorded_parts(state);
+  if (missing.parts().empty())
+    return std::nullopt;
+  effect_wire::Request request;
+  request.set_schema(missing.SerializeAsString());
+  return encode_effects_request(request);
 }
 
 }  // namespace quorate

@@ -17,6 +17,8 @@
 
 namespace quorate {
 
+class program_schema;
+
 /// Dispatches requests by actor and message name.
 ///
 /// Programs may differ in their actors, so each actor and each command type is a program feature: "ACTOR"
@@ -34,12 +36,13 @@ class actor_host final : public state_machine,
 public:
   using actor_list = std::shared_ptr<const std::vector<replicated_actor>>;
 
-  explicit actor_host(actor_list actors)
-      : actors_(std::move(actors)), meters_(std::make_shared<actor_meters>(*actors_)) {}
-  /// The hosts of one node share their meters. \pre there is one per actor
-  actor_host(actor_list actors, std::shared_ptr<actor_meters> meters)
-      : actors_(std::move(actors)), meters_(std::move(meters)) {}
+  explicit actor_host(actor_list actors);
+  /// The hosts of one node share their meters and their schema. \pre those are of `actors`
+  actor_host(actor_list actors, std::shared_ptr<actor_meters> meters,
+             std::shared_ptr<const program_schema> schema)
+      : actors_(std::move(actors)), meters_(std::move(meters)), schema_(std::move(schema)) {}
 
+  [[nodiscard]] const program_schema& schema() const { return *schema_; }
   [[nodiscard]] std::span<const replicated_actor> actors() const { return *actors_; }
   [[nodiscard]] actor_meters& meters() const { return *meters_; }
   /// Whether the cluster executes this command type. `rows` is the state of this service.
@@ -90,6 +93,8 @@ public:
   [[nodiscard]] feature_set features() const override;
   void enable(const feature_set& common, machine_state& state) const override;
   [[nodiscard]] status check_enabled(const store_view& state) const override;
+  [[nodiscard]] status check_schema(const store_view& state, bool is_group_0) const override;
+  [[nodiscard]] std::optional<payload> unrecorded_schema(const store_view& state) const override;
   [[nodiscard]] bool uses_features(const command_view&) const override { return true; }
 
 private:
@@ -99,6 +104,7 @@ private:
 
   actor_list actors_;
   std::shared_ptr<actor_meters> meters_;
+  std::shared_ptr<const program_schema> schema_;
   std::string keyspace_;
   std::uint32_t shard_ = 0;
   std::uint32_t shards_ = 1;

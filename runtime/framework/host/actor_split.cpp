@@ -21,6 +21,7 @@ namespace quorate {
 namespace {
 
 using detail::collection_split;
+using detail::leading_message_key;
 /// Has an entry for each known actor.
 using split_rules_by_actor = std::map<std::string, std::vector<collection_split>, std::less<>>;
 
@@ -81,24 +82,8 @@ split_rules_by_actor enabled_split_rules(const store_view& rows) {
   return rules;
 }
 
-/// Returns the key of a message that `encoded` begins with, or nothing if it has another form.
-std::optional<std::string> leading_message_key(std::string_view encoded, collection_split::key_form form) {
-  if (form == collection_split::key_form::raw)
-    return std::string{encoded};
-  try {
-    if (form == collection_split::key_form::string)
-      return detail::take_key_string(encoded);
-    const auto is_negative = encoded.starts_with('n');
-    const auto bits = detail::take_key_integer(encoded, INT64_MIN, UINT64_MAX);
-    return is_negative ? std::to_string(static_cast<std::int64_t>(bits)) : std::to_string(bits);
-  } catch (const std::runtime_error&) {
-    return std::nullopt;
-  }
-}
-
-/// Whether a row of an actor belongs to an entity, or is an entry of a map, that another shard has.
-bool is_foreign_actor_row(const effect_wire::Pruning& pruning, const group_location& at,
-                          std::string_view row) {
+/// Returns the key of the messages that use a row of an entity, or an entry of one of these maps.
+std::optional<std::string> routing_key_of_row(const effect_wire::Pruning& pruning, std::string_view row) {
   const auto actor = row.substr(0, row.find('\0'));
   std::optional<std::string> key;
   if (const auto entities = detail::collection::entities_of(actor); row.starts_with(entities))
@@ -107,7 +92,45 @@ bool is_foreign_actor_row(const effect_wire::Pruning& pruning, const group_locat
     if (row.starts_with(map.prefix()))
       key = leading_message_key(row.substr(map.prefix().size()),
                                 static_cast<collection_split::key_form>(map.key_form()));
-  return key && shard_of(std::string{actor} + '/' + *key, at.shards) != at.shard;
+  return key;
+}
+
+/// Whether a row of an actor belongs to an entity, or is an entry of a map, that another shard has.
+bool is_foreign_actor_row(const effect_wire::Pruning& pruning, const group_location& at,
+                          std::string_view row) {
+  const auto key = routing_key_of_row(pruning, row);
+  if (!key)
+    return false;
+  const auto routed = std::string{row.substr(0, row.find('\0'))} + '/' + *key;
+  const auto earlier = pruning.keeps_misplaced_of();
+  return shard_of(routed, at.shards) != at.shard &&
+         (earlier == 0 || shard_of(routed, earlier) == at.shard / (at.shards / earlier));
+}
+
+void add_pruned_map(effect_wire::Pruning& pruning, const std::string& actor, const collection_split& rule) {
+  auto& map = *pruning.add_maps();
+  map.set_prefix(detail::collection::prefix_of(actor, detail::collection::kind::map, rule.name));
+  map.set_key_form(static_cast<std::uint32_t>(rule.keys));
+}
+
+/// Calls `visit` with the first row of each of the actor's own maps and values, and its name, while that returns true.
+template <class Visit>
+void visit_own_collections(const store_view& rows, const std::string& actor, Visit visit) {
+  // The kinds of collections follow the letter of entities.
+  for (auto from = store_keys::end_of(detail::collection::entities_of(actor));;) {
+    std::string first;
+    rows.scan(from, actor + '\1', [&](std::string_view key, std::string_view) {
+      first = key;
+      return false;
+    });
+    const auto name = first.empty() ? std::nullopt
+                                    : leading_message_key(std::string_view{first}.substr(actor.size() + 2),
+                                                          collection_split::key_form::string);
+    if (!name || !visit(first, *name))
+      return;
+    from = store_keys::end_of(detail::collection::prefix_of(
+        actor, static_cast<detail::collection::kind>(first[actor.size() + 1]), *name));
+  }
 }
 
 /// Examines many keys, because an integer that other elements of a tuple follow can look like a string.
@@ -305,6 +328,9 @@ void inherit_actor_rows(std::span<const replicated_actor> actors, const group_lo
   const auto is_first = at.shard % (at.shards / earlier_shards) == 0;
   effect_wire::Pruning pruning;
   pruning.set_from(std::string{actor_features::rows_end});
+  // The rows that an unfinished pruning has yet to erase would look misplaced too.
+  if (is_first && rows.level() >= schema_level && !has_unpruned_actor_rows(rows))
+    pruning.set_keeps_misplaced_of(earlier_shards);
   for (const auto& [actor, own] : rules)
     for (const auto& rule : own) {
       // Members of earlier releases lack this rule, and must store the same.
@@ -312,9 +338,7 @@ void inherit_actor_rows(std::span<const replicated_actor> actors, const group_lo
           rows.level() < run_control_level)
         continue;
       if (rule.how == collection_split::method::by_key) {
-        auto& map = *pruning.add_maps();
-        map.set_prefix(detail::collection::prefix_of(actor, detail::collection::kind::map, rule.name));
-        map.set_key_form(static_cast<std::uint32_t>(rule.keys));
+        add_pruned_map(pruning, actor, rule);
       } else if (rule.how == collection_split::method::first && !is_first) {
         // Not left to pruning, which could not tell these rows from those that this shard writes meanwhile.
         for (const auto kind : {detail::collection::kind::map, detail::collection::kind::value}) {
@@ -325,6 +349,35 @@ void inherit_actor_rows(std::span<const replicated_actor> actors, const group_lo
     }
   rows.put(std::string{effect_rows::pruning}, pruning.SerializeAsString());
   flag_enabled_actors(rows, &actor_features::enabled::has_foreign_rows, true);
+}
+
+std::function<std::optional<std::string>(std::string_view)> routing_keys_of_rows(const store_view& rows,
+                                                                                 const std::string& actor) {
+  effect_wire::Pruning maps;
+  for (auto rules = enabled_split_rules(rows); const auto& rule : rules[actor])
+    if (rule.how == collection_split::method::by_key)
+      add_pruned_map(maps, actor, rule);
+  return std::bind_front(routing_key_of_row, std::move(maps));
+}
+
+std::optional<std::string> collection_without_keys(const store_view& rows, const std::string& actor) {
+  const auto key_of = routing_keys_of_rows(rows, actor);
+  std::optional<std::string> found;
+  visit_own_collections(rows, actor, [&](const std::string& row, const std::string& name) {
+    if (!key_of(row))
+      found = name;
+    return !found;
+  });
+  return found;
+}
+
+std::vector<std::string> own_collections(const store_view& rows, const std::string& actor) {
+  std::vector<std::string> names;
+  visit_own_collections(rows, actor, [&](const std::string&, const std::string& name) {
+    names.push_back(name);
+    return names.size() < named_obstacles_max;
+  });
+  return names;
 }
 
 bool has_unpruned_actor_rows(const store_view& rows) {
@@ -363,6 +416,7 @@ void prune_actor_rows(const group_location& at, machine_state& rows) {
   } else {
     pruning.clear_from();
     pruning.clear_maps();
+    pruning.clear_keeps_misplaced_of();
     flag_enabled_actors(rows, &actor_features::enabled::has_foreign_rows, false);
   }
   rows.put(std::string{effect_rows::pruning}, pruning.SerializeAsString());

@@ -27,6 +27,15 @@ void unprepare_actor_rows(machine_state& rows);
 void inherit_actor_rows(std::span<const replicated_actor> actors, const group_location& at,
                         machine_state& rows, std::uint32_t earlier_shards);
 
+/// Returns a function from a row of the actor to the key of the messages that use it, by the enabled rules.
+[[nodiscard]] std::function<std::optional<std::string>(std::string_view)>
+routing_keys_of_rows(const store_view& rows, const std::string& actor);
+/// Returns the name of one of the actor's own maps or values for whose rows that function returns nothing.
+[[nodiscard]] std::optional<std::string> collection_without_keys(const store_view& rows,
+                                                                 const std::string& actor);
+/// Returns the names of the actor's own maps and values that have rows, up to a limit.
+[[nodiscard]] std::vector<std::string> own_collections(const store_view& rows, const std::string& actor);
+
 [[nodiscard]] bool has_unpruned_actor_rows(const store_view& rows);
 /// Examines the next rows, and erases the foreign ones. Of a foreign event, it keeps the position and the time.
 /// Invariant: no foreign row is written behind the place that pruning has reached.

@@ -221,7 +221,17 @@ void command_effects::cancel_all(const handler_call& by) {
   tables().cancel_all(address_of(by));
 }
 
-std::string command_effects::keyspace_for(const outgoing_message& message, std::string_view sender) {
+bool command_effects::has_second_instance(const outgoing_message& message, const handler_call& by) {
+  if (at_.keyspace.empty())
+    return false;
+  const auto is_unbound = by.definition != nullptr && !by.definition->keyspace &&
+                          !by.definition->is_in_every_keyspace &&
+                          !actor_features::read(rows_, by.actor).has_moved;
+  return is_unbound || std::ranges::contains(tables().head().unbound(), message.actor);
+}
+
+std::string command_effects::keyspace_for(const outgoing_message& message, const handler_call& by) {
+  const auto sender = by.actor;
   // During an upgrade, only some programs may give an actor a keyspace.
   const auto is_bound = [&](std::string_view actor, std::string_view keyspace) {
     return actor_features::version_of(rows_, actor_features::placement(actor, keyspace)) != 0;
@@ -233,6 +243,8 @@ std::string command_effects::keyspace_for(const outgoing_message& message, std::
     const auto stays = is_current && is_copy_of(head, *message.keyspace) && !is_bound(sender, at_.keyspace);
     return stays ? at_.keyspace : *message.keyspace;
   }
+  if (rows_.level() >= schema_level && (message.is_in_every_keyspace || !has_second_instance(message, by)))
+    return message.is_in_every_keyspace ? at_.keyspace : message.keyspace.value_or("");
   // Clients look for such an actor in group 0, so `quorate doctor` warns of it.
   if (is_current && !at_.keyspace.empty() && std::ranges::count(head.unbound(), message.actor) == 0 &&
       is_bound(sender, at_.keyspace))
@@ -247,7 +259,7 @@ effect_wire::Letter command_effects::address(const handler_call& by, outgoing_me
                          "which messages wait."};
   effect_wire::Address to;
   to.set_actor(std::string{message.actor});
-  to.set_keyspace(keyspace_for(message, by.actor));
+  to.set_keyspace(keyspace_for(message, by));
   // During an upgrade, only some programs may give the message a key.
   const auto enabled = actor_features::version_for_actors(rows_, message.actor, message.type);
   if (message.key && enabled >= actor_features::keyed)
@@ -353,6 +365,15 @@ void command_effects::publish(const handler_call& by, outgoing_message event) {
 void command_effects::publish(const handler_call& by, outgoing_message event,
                               std::optional<effect_wire::Task> task) {
   count_effect(event.body.size() + by.key.value_or("").size());
+  if (event.event_type != nullptr && rows_.level() >= schema_level) {
+    type_record type{rows_, by.actor, stored_place::event, event.type, event.event_type()};
+    if (const auto* conflict = type.conflict())
+      throw std::runtime_error{"readers would misread the event " + quoted(event.type) + " of the actor " +
+                               quoted(by.actor) + ": " + *conflict +
+                               ". If the recorded type is wrong, run quorate schema forget"};
+    if (!type.is_recorded())
+      type.record(rows_, by.actor, stored_place::event, event.type);
+  }
   event_table events{rows_, tables().head()};
   if (!events.make_room() && !may_overflow_)
     throw effect_refused{errc::overloaded,

@@ -131,7 +131,9 @@ private:
   [[nodiscard]] effect_wire::Letter address(const handler_call& by, outgoing_message message);
   [[nodiscard]] effect_tables& tables();
   [[nodiscard]] effect_wire::Address address_of(const handler_call& call) const;
-  [[nodiscard]] std::string keyspace_for(const outgoing_message& message, std::string_view sender);
+  [[nodiscard]] std::string keyspace_for(const outgoing_message& message, const handler_call& by);
+  /// Whether the sender or the target has run in this keyspace below level 10, although its class names none.
+  [[nodiscard]] bool has_second_instance(const outgoing_message& message, const handler_call& by);
   /// Adds an effect of this size to the handler's, and checks their limits.
   void count_effect(std::size_t bytes);
   /// Checks the message and counts it.

@@ -12,9 +12,12 @@ namespace quorate {
                                            const group_location& at);
 [[nodiscard]] machine_answer show_entity(std::string_view query, const store_view& rows,
                                          const group_location& at);
+/// Takes a map's key, or its first element, for the key of a message, whether or not the map has a rule.
+[[nodiscard]] machine_answer list_misplaced_rows(std::string_view query, const store_view& rows,
+                                                 const group_location& at);
 
 /// Changes one row if it has the expected version. No handler runs, so timers and fences stay as they are.
 [[nodiscard]] machine_answer correct_entity(const effect_wire::Repair& request, machine_state& rows,
-                                            const group_location& at);
+                                            const group_location& at, const replicated_actor* actor);
 
 }  // namespace quorate

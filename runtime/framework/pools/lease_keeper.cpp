@@ -193,7 +193,7 @@ void lease_keeper::acquire(time_point now) {
       continue;
     }
     const auto free_since = one.free_since();
-    if (one.pool->is_virtual || one.is_stuck || now < free_since ||
+    if (one.pool->is_virtual || one.is_stuck || one.waits || now < free_since ||
         now < std::max(free_since, acquired_at_) + courtesy(one))
       continue;
     lease_wire::Request command;

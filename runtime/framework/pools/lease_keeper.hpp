@@ -44,6 +44,8 @@ public:
   void seek(bool is_seeking, std::uint32_t level, std::uint64_t token_floor);
   /// The other reachable nodes that may run this unit. Those with fewer leases acquire it first.
   void set_nodes(std::size_t unit, std::vector<node_id> nodes) { leases_.at(unit).nodes = std::move(nodes); }
+  /// A singleton is not acquired while another node runs an earlier release, in which it is a pool.
+  void set_waits(std::size_t unit, bool waits) { leases_.at(unit).waits = waits; }
   /// While an instance cannot start here, the lease is left to other nodes.
   void set_stuck(std::size_t unit, bool is_stuck) { leases_.at(unit).is_stuck = is_stuck; }
   void step(time_point now);
@@ -74,6 +76,7 @@ private:
     time_point acquired_at = long_ago;
     duration pause = {};  ///< after its last release
     std::vector<node_id> nodes = {};
+    bool waits = false;
     node_id last_holder = {};
     bool is_stuck = false;
 

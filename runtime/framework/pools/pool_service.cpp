@@ -284,16 +284,23 @@ void pool_service::follow_leases(out& o) {
 void pool_service::on(node_id, const pool_service_view& msg, out& o) {
   has_news_ = std::exchange(view_, msg.view) == nullptr;
   std::map<std::string, std::vector<node_id>> advertised;
-  if (!pools_.empty())
+  std::map<std::string, std::vector<node_id>> unleased;
+  if (!pools_.empty()) {
     advertised = advertised_pools(*view_->record);
+    unleased = advertised_pools(*view_->record, unleased_entry_prefix);
+  }
+  const auto is_away = [this](node_id node) {
+    const auto known = view_->health.find(node);
+    return node == setup_.self || (known != view_->health.end() && !known->second.reachable) ||
+           view_->map->is_draining(node);
+  };
   for (auto& pool : units_) {
     auto nodes = advertised[pool.known->listed_name()];
     std::erase(nodes, setup_.self);
     pool.has_other_node = !nodes.empty();
-    std::erase_if(nodes, [this](node_id node) {
-      const auto known = view_->health.find(node);
-      return (known != view_->health.end() && !known->second.reachable) || view_->map->is_draining(node);
-    });
+    std::erase_if(nodes, is_away);
+    if (pool.is_singleton())
+      leases_.set_waits(pool.unit, !std::ranges::all_of(unleased[pool.known->name], is_away));
     if (pool.has_lease())
       leases_.set_nodes(pool.unit, std::move(nodes));
   }

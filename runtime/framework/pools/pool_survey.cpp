@@ -50,15 +50,15 @@ pool_wire::Survey survey_of(const pool_queues& pools, const pool_channels& chann
 
 }  // namespace
 
-std::map<std::string, std::vector<node_id>> advertised_pools(const wire::Epoch& record) {
+std::map<std::string, std::vector<node_id>> advertised_pools(const wire::Epoch& record,
+                                                             std::string_view prefix) {
   std::map<std::string, std::vector<node_id>> pools;
   if (record.level() < pools_level)
     return pools;
   for (const auto& [id, node] : nodes_in(record))
     for (const auto& entry : node->protocols())
-      if (entry.starts_with(pool_entry_prefix))
-        if (auto& nodes = pools[entry.substr(pool_entry_prefix.size())];
-            nodes.size() < limits::pool_nodes_max)
+      if (entry.starts_with(prefix))
+        if (auto& nodes = pools[entry.substr(prefix.size())]; nodes.size() < limits::pool_nodes_max)
           nodes.push_back(id);
   return pools;
 }

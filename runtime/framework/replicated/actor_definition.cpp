@@ -49,6 +49,10 @@ status check_actor(const replicated_actor& actor) {
   for (const auto& rule : actor.splits)
     if (std::ranges::count(actor.splits, rule.name, &detail::collection_split::name) > 1)
       return fail("has two split rules for " + quoted(rule.name) + "; keep one");
+  for (const auto& stored : actor.stored)
+    if (actor.find_stored(stored.name, stored.is_map, stored.is_own) != &stored ||
+        std::ranges::contains(actor.retired, stored.name))
+      return fail("lists " + quoted(stored.name) + " twice in `stored`; keep one");
   return std::nullopt;
 }
 
@@ -57,6 +61,14 @@ status check_actor(const replicated_actor& actor) {
 const message_handler* replicated_actor::find(std::string_view message) const {
   const auto found = std::ranges::find(handlers, message, &message_handler::name);
   return found == handlers.end() ? nullptr : &*found;
+}
+
+const detail::stored_collection* replicated_actor::find_stored(std::string_view collection, bool is_map,
+                                                               bool is_own) const {
+  const auto found = std::ranges::find_if(stored, [&](const detail::stored_collection& one) {
+    return one.name == collection && one.is_map == is_map && one.is_own == is_own;
+  });
+  return found == stored.end() ? nullptr : &*found;
 }
 
 const replicated_actor* find_actor(std::span<const replicated_actor> actors, std::string_view name) {

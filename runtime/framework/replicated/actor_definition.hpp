@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/state_machine.hpp"
+#include "runtime/framework/schema/stored_type.hpp"
 
 #include <cstdint>
 #include <functional>
@@ -38,6 +39,7 @@ public:
 };
 
 class handler_effects;
+struct replicated_actor;
 struct workflow_definition;
 
 namespace detail {
@@ -54,7 +56,7 @@ struct collection_split {
   key_form keys = key_form::string;
 };
 
-/// The types of one of an entity's values or maps; see quorate/stored.hpp.
+/// The types of a value or a map; see quorate/stored.hpp.
 struct stored_collection {
   /// An element of a map's key.
   struct key_part {
@@ -69,6 +71,10 @@ struct stored_collection {
   /// At most one is set. Without either, the value has no JSON form.
   const inspected_type* type = nullptr;
   const google::protobuf::Message* prototype = nullptr;
+  bool is_own = false;          ///< of the actor as a whole, and not of its entities
+  type_getter value = nullptr;  ///< without the key
+  type_getter current = nullptr;
+  type_getter with_conversions = nullptr;
 };
 
 }  // namespace detail
@@ -87,6 +93,10 @@ struct handler_call {
   std::uint32_t shard = 0;  ///< set for a query
   /// Set while `rows` has entities or entries of the actor that belong to other shards. It takes a row's key.
   std::function<bool(std::string_view)> is_foreign = {};
+  const replicated_actor* definition = nullptr;  ///< for its `stored` and `split`; may be null
+  bool is_in_keyspace = false;
+  /// Set if a client has sent the message, which must then have no unknown field. It gets the reason why it is malformed.
+  std::string* fault = nullptr;
 };
 
 /// One `on` overload of an actor's class.
@@ -109,6 +119,11 @@ struct message_handler {
   const detail::inspected_type* message_type = nullptr;
   const detail::inspected_type* response_type = nullptr;
   bool is_asked = false;  ///< a query that other actors may ask, and that is then executed like a command
+  /// Like `key_of`, for an object of `message_type`.
+  std::optional<std::string> (*key_of_object)(const void* message) = nullptr;
+  /// For the schema. Null for the library's own messages.
+  type_getter message_shape = nullptr;
+  type_getter response_shape = nullptr;
 };
 
 /// A replicated actor without its C++ types. Copies share one immutable instance of the user's class.
@@ -120,9 +135,15 @@ struct replicated_actor {
   std::shared_ptr<const workflow_definition> workflow = {};  ///< null unless it is one
   std::vector<detail::collection_split> splits = {};
   std::vector<detail::stored_collection> stored = {};
+  std::vector<std::string> retired = {};  ///< the names of maps and values whose data it has given up
+  bool is_in_every_keyspace = false;      ///< it has an instance in each; `keyspace` is then unset
+  type_getter result_shape = nullptr;     ///< of a workflow
 
   /// Returns null if the actor does not handle a message type of this name.
   [[nodiscard]] const message_handler* find(std::string_view message) const;
+  /// Returns null unless `stored` has such a map or value.
+  [[nodiscard]] const detail::stored_collection* find_stored(std::string_view collection, bool is_map,
+                                                             bool is_own = false) const;
 };
 
 /// Returns null if there is no actor of this name.

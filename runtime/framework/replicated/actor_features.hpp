@@ -6,6 +6,8 @@
 #include "actors/program_features.hpp"
 #include "runtime/framework/replicated/actor_definition.hpp"
 
+#include <charconv>
+
 namespace quorate::actor_features {
 
 /// The versions of a message's feature.
@@ -81,6 +83,8 @@ struct enabled {
   std::uint32_t version = 0;      ///< 0: it is not enabled
   bool has_foreign_rows = false;  ///< of an actor, from a split until the end of pruning
   bool is_prepared = false;       ///< of an actor, while its shard is prepared for a split
+  bool has_moved = false;         ///< of an actor that has been moved from or to this group
+  std::uint64_t schema = 0;  ///< of an actor in a shard: the program_schema::hash_for that was recorded last
 };
 
 [[nodiscard]] inline enabled read(const store_view& state, std::string_view feature) {
@@ -90,7 +94,10 @@ struct enabled {
   const auto has_flag = [&](char flag) {
     return row->find(flag, sizeof(std::uint32_t)) != std::string::npos;
   };
-  return {byte_reader{*row}.little<std::uint32_t>(), has_flag('f'), has_flag('p')};
+  enabled found{byte_reader{*row}.little<std::uint32_t>(), has_flag('f'), has_flag('p'), has_flag('m')};
+  if (const auto digits = row->find('#', sizeof(std::uint32_t)); digits != std::string::npos)
+    std::from_chars(row->data() + digits + 1, row->data() + row->size(), found.schema);
+  return found;
 }
 
 inline void write(machine_state& state, std::string_view feature, const enabled& value) {
@@ -100,6 +107,10 @@ inline void write(machine_state& state, std::string_view feature, const enabled&
     row += 'f';
   if (value.is_prepared)
     row += 'p';
+  if (value.has_moved)
+    row += 'm';
+  if (value.schema != 0)
+    row += '#' + std::to_string(value.schema);
   state.put(std::string{rows}.append(feature), std::move(row));
 }
 

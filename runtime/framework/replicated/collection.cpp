@@ -153,6 +153,20 @@ void collection::erase_range(std::string_view from, const std::optional<std::str
     call_->writable->erase_range(row(from), to ? row(*to) : after_all_with(prefix_));
 }
 
+std::optional<std::string> leading_message_key(std::string_view encoded, collection_split::key_form form) {
+  if (form == collection_split::key_form::raw)
+    return std::string{encoded};
+  try {
+    if (form == collection_split::key_form::string)
+      return take_key_string(encoded);
+    const auto is_negative = encoded.starts_with('n');
+    const auto bits = take_key_integer(encoded, INT64_MIN, UINT64_MAX);
+    return is_negative ? std::to_string(static_cast<std::int64_t>(bits)) : std::to_string(bits);
+  } catch (const std::runtime_error&) {
+    return std::nullopt;
+  }
+}
+
 void collection::throw_wrong_type() const {
   throw_wrong_type({}, {});
 }

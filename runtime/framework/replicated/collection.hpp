@@ -48,6 +48,11 @@ public:
   /// The same, with the text of the entry's key and the cause. Both may be empty.
   [[noreturn]] void throw_wrong_type(std::string_view entry, std::string_view cause) const;
   [[nodiscard]] const handler_call& call() const { return *call_; }
+  [[nodiscard]] bool is_of_entity() const { return name_at_ != call_->actor.size() + 2; }
+  /// A zero byte in it is escaped.
+  [[nodiscard]] std::string_view name() const {
+    return std::string_view{prefix_}.substr(name_at_, prefix_.size() - name_at_ - 2);
+  }
 
 private:
   [[nodiscard]] std::string row(std::string_view key) const;
@@ -56,5 +61,9 @@ private:
   std::string prefix_;
   std::size_t name_at_;  ///< in `prefix_`
 };
+
+/// Returns the key of a message that a map's encoded key begins with, or nothing if that has another form.
+[[nodiscard]] std::optional<std::string> leading_message_key(std::string_view encoded,
+                                                             collection_split::key_form form);
 
 }  // namespace quorate::detail

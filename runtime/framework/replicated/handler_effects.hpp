@@ -24,10 +24,12 @@ inline constexpr std::chrono::days timer_delay_max{3'653};
 struct outgoing_message {
   std::string type;
   std::string body;
-  // These three are for `send`.
+  // These four are for `send`.
   std::string_view actor = {};
   std::optional<std::string> key = {};
-  std::optional<std::string> keyspace = {};  ///< by default the sender's
+  std::optional<std::string> keyspace = {};  ///< the one that the target's class names
+  bool is_in_every_keyspace = false;         ///< so it goes to the sender's
+  type_getter event_type = nullptr;          ///< for `publish`
 };
 
 /// The name under which an actor receives its messages of this type back.

@@ -56,6 +56,8 @@ void run_progress::begin_journal(std::string input) {
   store_.begin_journal(std::move(input));
   run_.set_id(next_run_id());
   run_.set_version(call_.version);
+  run_.set_compares_messages(level_of(call_) >= schema_level);
+  run_.clear_accepted_steps();
   run_.set_restarted_ms(now_ms_);
   ENSURE(!run_.cancel_requested(), "a cancelled run begins again");
 }

@@ -6,6 +6,7 @@
 #include "actors/terminate_scope.hpp"
 #include "actors/wording.hpp"
 #include "runtime/framework/effects/handler_outlet.hpp"
+#include "runtime/framework/schema/encoding_scope.hpp"
 #include "runtime/framework/workflows/run_journal.hpp"
 #include "runtime/framework/workflows/step_budget.hpp"
 #include "runtime/framework/workflows/step_digest.hpp"
@@ -92,6 +93,7 @@ public:
   [[nodiscard]] replay_result run() && {
     const terminate_scope noexcept_guard{[this] { leave_noexcept_function(); },
                                          level_ >= noexcept_steps_level};
+    const detail::encoding_scope as_it_began{{.keeps_order = run_.compares_messages()}};
     call_with_way_out();
     if (lacks_memory_)
       throw std::bad_alloc{};
@@ -117,7 +119,8 @@ public:
     const auto& step = journal_.state_at(next_);
     if (!repeats(wanted, step))
       stop(recorded_text() + ", but this program does " + describe_step(step_for(wanted)) + " there.");
-    if (requires_same_messages_ || (purpose_ == replay_purpose::check && result_.changed_message.empty()))
+    if (next_ >= run_.accepted_steps() &&
+        (requires_same_messages_ || (purpose_ == replay_purpose::check && result_.changed_message.empty())))
       compare_messages(wanted, step);
     if (purpose_ == replay_purpose::inspection && wanted.encode)
       show_messages(wanted, step);
@@ -279,7 +282,8 @@ private:
       return;
     auto text = recorded_text() + ", but this program sends another message there.";
     if (requires_same_messages_)
-      stop(std::move(text));
+      stop(run_.compares_messages() ? text + " Raise the class's version, or retry with --accept-changes."
+                                    : std::move(text));
     result_.changed_message = std::move(text);
   }
 
@@ -316,6 +320,8 @@ private:
   /// Returns nothing if the message cannot be encoded. The recorded one could, so it is another.
   std::optional<std::uint32_t> digest_of(const step_request& wanted, std::size_t item) {
     try {
+      const detail::encoding_scope for_digest{run_.compares_messages() ? detail::omission::all_defaults
+                                                                       : detail::omission::none};
       const auto message = wanted.encode(item);
       result_.compared_bytes += message.body.size();
       return message_digest(wanted.target, message);
@@ -453,7 +459,8 @@ private:
     effect.ticket.set_step(static_cast<std::uint32_t>(next_));
     effect.ticket.set_item(static_cast<std::uint32_t>(item));
     effect.ticket.set_attempt(attempt);
-    effect.ticket.set_digest(message_digest(effect.target, effect.message));
+    effect.ticket.set_digest(run_.compares_messages() ? digest_of(wanted, item).value_or(0)
+                                                      : message_digest(effect.target, effect.message));
   }
 
   const workflow_definition& flow_;
@@ -471,7 +478,8 @@ private:
   step_budget budget_;
   bool cancel_waits_;
   const Step* interrupted_ = nullptr;  ///< has thrown `cancelled`
-  bool requires_same_messages_ = false;
+  bool requires_same_messages_ =
+      run_.compares_messages() && !flow_.accepts_changed_messages && purpose_ != replay_purpose::inspection;
   std::size_t shown_bytes_ = 0;
 
   replay_result result_;

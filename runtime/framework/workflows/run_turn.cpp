@@ -116,7 +116,8 @@ void run_turn::start_for_signal() {
     throw effect_refused{errc::invalid_command, "A client cannot start the workflow " + quoted(call_.actor) +
                                                     " with the message " + quoted(envelope->start_name) +
                                                     "."};
-  if (flow_.key_of_input(envelope->start) != call_.key)
+  if (flow_.key_of_input(envelope->start) != call_.key ||
+      (level_of(call_) >= schema_level && !flow_.knows_input(envelope->start)))
     throw effect_refused{errc::invalid_command,
                          "The input is malformed, or has another key than the signal."};
   if (is_new())
@@ -242,6 +243,8 @@ bool run_turn::retry(const workflow_wire::Control& request) {
       if (has_messages(step) && !item.done() && (request.resend() || item.has_again_ms()))
         item.set_again_ms(now_ms_);
   });
+  if (request.accept_changes() && level_of(call_) >= schema_level)
+    run_.set_accepted_steps(run_.steps());
   run_.set_status(workflow_wire::RUNNING);
   run_.clear_reason();
   // An operator may have deleted the timer.

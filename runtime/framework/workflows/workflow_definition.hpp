@@ -104,6 +104,10 @@ struct workflow_definition {
   std::function<std::optional<std::string>(std::string_view input)> key_of_input = {};
   std::map<std::string, std::string> response_types = {};  ///< of the awaited signals; empty: void
   bool needs_admin = false;                                ///< for every command of a client
+  bool accepts_changed_messages =
+      false;  ///< as a schedule does, whose class has no version that its user could raise
+  /// Whether this program knows all fields and values of an encoded input.
+  bool (*knows_input)(std::string_view input) = nullptr;
 };
 
 /// The handlers of the input and of a signal. The first returns whether the run is new, and the second the encoded

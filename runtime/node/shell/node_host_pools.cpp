@@ -45,9 +45,12 @@ void node_host::attach_pools(node_host_setup& setup) {
     return connection;
   };
   setup.node.pools = pools_->attach(std::move(own));
-  for (const auto& pool : setup.node.pools->pools)
+  for (const auto& pool : setup.node.pools->pools) {
     if (pool.is_hosted)
       setup.node.protocols.push_back(std::string{pool_entry_prefix} + pool.listed_name());
+    if (pool.is_hosted && pool.is_singleton == false && !pool.is_virtual)
+      setup.node.protocols.push_back(std::string{unleased_entry_prefix} + pool.name);
+  }
 }
 
 void node_host::submit_to_pools(const client_request& request) {

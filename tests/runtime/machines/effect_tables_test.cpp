@@ -100,6 +100,7 @@ struct relay_group : empty_rows {
 
   static actor_host::actor_list actors() {
     replicated_actor relay{"relay"};
+    relay.is_in_every_keyspace = true;
     replicated_actor sink{.name = "sink", .keyspace = "far"};
     relay.handlers.push_back({.name = "send", .response_name = "void", .run = [](const handler_call& call) {
                                 call.effects->send(call,
@@ -329,11 +330,12 @@ TEST_CASE("an actor's name with a slash does not reach an internal message") {
   CHECK(source.send("slash", source.rows).code == errc::precondition_failed);
 }
 
-TEST_CASE("a message gets its target's keyspace only when every member's program names it") {
+TEST_CASE("below level 10, a message gets its target's keyspace only when every member's program names it") {
   relay_group source{""};
   source.rows.erase(std::string{"\0sink@far", 9});
-  source.send("a", source.rows);
-  CHECK(read_effects_head(source.rows).inbox_next() == 1);
+  batch_state old{&source.rows, 9};
+  source.send("a", old);
+  CHECK(read_effects_head(old).inbox_next() == 1);
 }
 
 }  // namespace effect_tables_test

@@ -194,6 +194,14 @@ public:
     record("check_enabled", state);
     return {};
   }
+  [[nodiscard]] status check_schema(const store_view& state, bool is_group_0) const override {
+    record("check_schema", state, is_group_0);
+    return {};
+  }
+  [[nodiscard]] std::optional<payload> unrecorded_schema(const store_view& state) const override {
+    record("unrecorded_schema", state);
+    return std::nullopt;
+  }
   [[nodiscard]] bool uses_features(const command_view& command) const override {
     record("uses_features", command);
     return {};
@@ -279,6 +287,8 @@ std::vector<std::string> call_all_hooks(machine_wrapper& machine, std::string_vi
       [&] { return machine.features(); },
       [&] { machine.enable(feature_set{}, state); },
       [&] { return machine.check_enabled(state); },
+      [&] { return machine.check_schema(state, true); },
+      [&] { return machine.unrecorded_schema(state); },
       [&] { return machine.uses_features(command); },
       [&] { machine.run_in_shard(12); },
       [&] { machine.set_shard("k", 11); },

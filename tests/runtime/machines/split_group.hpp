@@ -20,8 +20,8 @@ namespace quorate::testing::actor_split {
 
 struct split_group {
   split_group(const actor_host::actor_list& program, std::string name, std::uint32_t number,
-              std::uint32_t count)
-      : keyspace(std::move(name)), shard(number), shards(count), host(program) {
+              std::uint32_t count, std::uint32_t level = workflows_level)
+      : keyspace(std::move(name)), shard(number), shards(count), host(program), rows(&nothing, level) {
     host.set_shard(keyspace, shard);
     host.run_in_shard(shards);
   }
@@ -102,7 +102,7 @@ struct split_group {
   std::uint32_t shards;
   actor_host host;
   probe_view nothing;
-  batch_state rows{&nothing, workflows_level};
+  batch_state rows;
   std::uint64_t index = 0;
 };
 

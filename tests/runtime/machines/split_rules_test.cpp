@@ -112,7 +112,6 @@ struct has_split_type : visits {
 };
 class hides_its_members : public visits {
   struct split {};
-  struct internal {};
 };
 
 TEST_CASE("split rules: a member named split that is something else is ignored") {

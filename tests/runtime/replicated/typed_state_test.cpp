@@ -22,8 +22,9 @@ struct actor_rows {
     REQUIRE(!stored.write(writes, log_index{++flushes}));
   }
 
-  memory_store stored;
-  batch_state pending{&stored};
+  std::uint32_t level = UINT32_MAX;
+  memory_store stored = {};
+  batch_state pending{&stored, level};
   handler_call call{"shop", {}, {}, pending, &pending};
   quorate::state typed{call};
   std::uint64_t flushes = 0;
@@ -121,9 +122,9 @@ TEST_CASE("typed values, maps and actors do not share names") {
   CHECK(!total.has_value());
 }
 
-TEST_CASE("a map's integer types can be widened, and other changes are errors") {
+TEST_CASE("without a recorded type, a map's integer types can be widened, and other changes are errors") {
   enum class colour : std::uint8_t { none, red = 3 };
-  actor_rows rows;
+  actor_rows rows{.level = 9};
   rows.typed.map<colour, std::int16_t>("m").put(colour::red, -5);
   CHECK(rows.typed.map<std::int64_t, std::int64_t>("m").get(3) == -5);
   CHECK(rows.typed.map<colour, int>("m").scan().at(0).first == colour::red);

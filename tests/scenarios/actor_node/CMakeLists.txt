@@ -19,3 +19,7 @@ quorate_proto(kinds_sources "${CMAKE_CURRENT_SOURCE_DIR}/kinds.proto")
 add_executable(kinds_node kinds.cpp ${kinds_sources})
 target_link_libraries(kinds_node PRIVATE quorate::quorate)
 quorate_compile_quickly(kinds_node)
+
+add_executable(releases_node releases.cpp)
+target_link_libraries(releases_node PRIVATE quorate::quorate)
+quorate_compile_quickly(releases_node)

@@ -53,6 +53,10 @@ void await_file(const char* handler, const std::string& file) {
 }
 
 struct ledger {
+  static constexpr bool in_every_keyspace = true;
+  using split = quorate::split_rules<quorate::split_first<"total">, quorate::split_first<"process">,
+                                     quorate::split_first<"values">>;
+
   std::string release;
 
   static std::string key(const google::protobuf::Message&) { return "all"; }

@@ -10,6 +10,7 @@ struct Shelve {
   std::string shelf, title;
   std::int16_t place = 0;
   QUORATE_FIELDS(Shelve, shelf, title, place)
+  QUORATE_DEFAULTS(shelf, title, place)
 };
 struct Dust {
   std::string shelf;

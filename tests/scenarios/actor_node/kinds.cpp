@@ -17,10 +17,12 @@ QUORATE_ENUM(colour)
 struct Credit {
   std::int32_t amount = 7;
   QUORATE_FIELDS(Credit, amount)
+  QUORATE_DEFAULTS(amount)
 };
 struct Debit {
   std::int32_t amount = 0;
   QUORATE_FIELDS(Debit, amount)
+  QUORATE_DEFAULTS(amount)
 };
 /// It contains itself through a variant.
 struct Tree {
@@ -35,6 +37,7 @@ struct folder {
   std::vector<folder> folders;
   std::vector<folder> links;
   QUORATE_FIELDS(folder, name, folders, links)
+  QUORATE_DEFAULTS(name, folders, links)
 };
 /// Its levels look alike, but it is not recursive.
 template <class Item>
@@ -97,6 +100,8 @@ struct Everything {
   QUORATE_FIELDS(Everything, flag, tiny, count, large, larger, ratio, real, text, wide, paint, delay, numbers,
                  marks, digest, pair, by_name, by_point, limit, credit, gaps, choice, code, check, tree, root,
                  boxes, record)
+  QUORATE_DEFAULTS(flag, tiny, count, large, larger, ratio, real, text, wide, paint, delay, numbers, marks,
+                   digest, pair, by_name, by_point, gaps, choice, tree, root, boxes, record)
 };
 
 struct oddly_named {
@@ -126,6 +131,7 @@ namespace kinds {
 namespace {
 
 struct mirror {
+  static constexpr bool in_every_keyspace = true;
   using internal = quorate::messages<Tick>;
 
   [[nodiscard]] Everything on(const Everything& all, const quorate::state&) const { return all; }

@@ -25,6 +25,8 @@ namespace {
 template <std::uint32_t Version>
 struct accounts {
   static constexpr std::uint32_t version = Version;
+  static constexpr bool in_every_keyspace = true;
+  using split = quorate::split_rules<quorate::split_by_key<"balances">>;
   static std::string key(const bank::Deposit& deposit) { return deposit.account(); }
   static std::string key(const bank::GetBalance& get) { return get.account(); }
 
@@ -51,18 +53,19 @@ struct accounts {
 };
 
 struct savings_in_group_0 : accounts<1> {
+  static constexpr bool in_every_keyspace = false;
   static constexpr std::string_view keyspace{};
 };
 
-void send_reminder(quorate::state& state);
+struct accounts_without_rule : accounts<1> {
+  using split = quorate::split_rules<>;
+};
 
 struct standing_orders {
   static constexpr std::string_view keyspace = "orders";
   static std::string key(const bank::Drip& drip) { return drip.account(); }
 
   void on(bank::Drip drip, quorate::state& state) const {
-    if (drip.account() == "forgetful")
-      return send_reminder(state);
     bank::Deposit deposit;
     deposit.set_account(drip.account());
     deposit.set_amount(drip.left() > 0 ? 1 : -1);
@@ -77,8 +80,8 @@ struct standing_orders_in_group_0 : standing_orders {
   static constexpr std::string_view keyspace{};
 };
 
-/// It runs in any group.
 struct reminders {
+  static constexpr bool in_every_keyspace = true;
   static std::string key(const bank::Remind& remind) { return remind.account(); }
 
   void on(bank::Remind remind, quorate::state& state) const {
@@ -103,8 +106,9 @@ struct reminders {
   }
 };
 
-/// Waits for a signal, and returns the amount. It runs in any group.
+/// Waits for a signal, and returns the amount.
 struct payout {
+  static constexpr bool in_every_keyspace = true;
   using signals = quorate::messages<bank::GetBalance>;
   static std::string key(const bank::Deposit& deposit) { return deposit.account(); }
   static std::string key(const bank::GetBalance& get) { return get.account(); }
@@ -114,10 +118,6 @@ struct payout {
     return deposit.amount();
   }
 };
-
-void send_reminder(quorate::state& state) {
-  state.send<reminders>("reminders", bank::Remind{});
-}
 
 }  // namespace
 
@@ -136,6 +136,8 @@ int main(int argc, char** argv) {
                     quorate::replicate<standing_orders, Drip>("orders"),
                     quorate::replicate<reminders, Remind>("reminders"),
                     quorate::replicate<standing_orders_in_group_0, Drip>("local_orders")};
+  else if (std::getenv("BANK_WITHOUT_RULE") != nullptr)
+    parts.actors = {quorate::replicate<accounts_without_rule, Deposit>("bank")};
   else if (std::getenv("BANK_UPGRADED") == nullptr)
     parts.actors = {quorate::replicate<accounts<1>, Deposit, GetBalance, Count, std::string>("bank")};
   else

@@ -32,6 +32,7 @@ struct Work {
       how;  ///< "reject", "throw", "inspect" for the inheritable sockets, "hold" until the file "release" exists,
             ///< or "cancellable" until it should stop
   QUORATE_FIELDS(Work, id, key, how)
+  QUORATE_DEFAULTS(id, key, how)
 };
 struct Again {
   std::string id;
@@ -55,6 +56,7 @@ struct Entry {
 struct Read {
   std::uint64_t from = 0;
   QUORATE_FIELDS(Read, from)
+  QUORATE_DEFAULTS(from)
 };
 struct Entries {
   std::vector<Entry> entries;

@@ -11,6 +11,7 @@ struct Book {
   std::string trip;
   std::int64_t quotes = 0;
   QUORATE_FIELDS(Book, trip, quotes)
+  QUORATE_DEFAULTS(quotes)
 };
 struct Confirm {
   std::string trip;

@@ -22,7 +22,7 @@ constexpr duration timers_awaited_for = std::chrono::minutes{1};
 /// Calls `expiring` with the ID of a hold whenever its timer runs.
 machine_factory bank_machine(std::uint32_t version = 1,
                              const std::function<void(std::uint64_t)>& expiring = {},
-                             bool has_split_rules = false) {
+                             bool has_split_rules = true) {
   std::vector<replicated_actor> actors{
       replicate<accounts<true>, Transfer, Hold, Release, Audit>(actor_name(true)),
       replicate<accounts<false>, Transfer, Hold, Release, Audit>(actor_name(false))};
@@ -85,7 +85,7 @@ struct bank_run {
         [this](std::uint64_t id) {
           bounds.first_runs_ms.try_emplace(id, (simulated_calendar_start + context->events.now()) / 1ms);
         },
-        splits && how.has_split_rules)();
+        how.has_split_rules)();
     return how.damage ? how.damage(std::move(machine)) : std::move(machine);
   }
 };

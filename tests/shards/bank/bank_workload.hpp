@@ -21,7 +21,7 @@ struct bank_options {
   bool auctions = false;
   /// With `workflows`, changes each actor of each replica.
   std::function<void(replicated_actor&)> damage_actor = {};
-  /// Whether the actors have split rules in a scenario with splits. In other scenarios they never do.
+  /// Without them, the actors cannot write in a keyspace from level 10.
   bool has_split_rules = true;
 };
 

@@ -69,7 +69,7 @@ void note_messages(replicated_actor& actor) {
 
 std::unique_ptr<state_machine> payments_machine(std::uint32_t version = 1,
                                                 const std::function<void(replicated_actor&)>& damage = {},
-                                                bool has_split_rules = false) {
+                                                bool has_split_rules = true) {
   std::vector<replicated_actor> actors{replicate<ledger<true>, Move, Forward, Total>(actor_name(true)),
                                        replicate<ledger<false>, Move, Forward, Total>(actor_name(false)),
                                        make_workflow<review>(std::string{review_name}),
@@ -213,9 +213,7 @@ public:
     return [&shared = shared_]() -> std::unique_ptr<state_machine> {
       const auto is_upgraded = shared.how.upgrades && shared.has_reached(shared.plan.faults.front().at);
       return std::make_unique<task_tap>(
-          payments_machine(is_upgraded ? 2 : 1, shared.how.damage_actor,
-                           has_splits(shared.plan) && shared.how.has_split_rules),
-          shared);
+          payments_machine(is_upgraded ? 2 : 1, shared.how.damage_actor, shared.how.has_split_rules), shared);
     };
   }
   [[nodiscard]] std::string machine() const override { return std::string{actor_machine_name}; }

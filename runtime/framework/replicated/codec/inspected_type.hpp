@@ -2,7 +2,7 @@
 // Describes a program's types at run time, so that the conversion from and to JSON is compiled once, in the library.
 #pragma once
 
-#include "runtime/framework/replicated/codec/value_codec.hpp"
+#include "runtime/framework/replicated/codec/type_description.hpp"
 
 #include <caf/inspector_access.hpp>
 
@@ -65,15 +65,5 @@ constexpr const inspected_type* describe() {
 
 /// Records a stored type. `name` is called later, because it may depend on other static objects.
 bool register_message_name(std::string (*name)(), const inspected_type* type) noexcept;
-
-/// Whether `in` reads a JSON object that lacks this field.
-[[nodiscard]] bool json_omits(caf::deserializer& in, caf::string_view field);
-/// Call it after this field has failed to load. Returns whether the stored struct merely lacks it, and decoding may continue.
-[[nodiscard]] bool keeps_default(caf::deserializer& in, caf::string_view field);
-
-/// Convert a Protobuf message within a struct. They return nothing unless the inspector is one for JSON.
-[[nodiscard]] std::optional<bool> inspect_as_json(caf::deserializer& in, google::protobuf::Message& message);
-[[nodiscard]] std::optional<bool> inspect_as_json(caf::serializer& out,
-                                                  const google::protobuf::Message& message);
 
 }  // namespace quorate::detail

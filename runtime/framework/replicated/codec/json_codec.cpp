@@ -8,7 +8,6 @@
 #include <google/protobuf/message.h>
 #include <google/protobuf/stubs/common.h>
 #include <google/protobuf/util/json_util.h>
-#include <nlohmann/json.hpp>
 
 #include <memory>
 #include <stdexcept>
@@ -20,11 +19,8 @@ namespace {
 
 template <class T>
 std::optional<std::string> basic_to_json(std::string_view bytes) {
-  T value{};
-  if (!detail::decode_inspected(
-          bytes, [](caf::deserializer& in, void* to) { return in.value(*static_cast<T*>(to)); }, &value))
-    return std::nullopt;
-  return nlohmann::json(value).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  auto json = detail::struct_to_json(detail::description_of<T>, bytes);
+  return json ? std::optional{std::move(json->text)} : std::nullopt;
 }
 
 std::optional<std::string> protobuf_to_json(const std::string& type_name, std::string_view bytes) {
@@ -148,7 +144,7 @@ std::string stored_message_from_json(const std::string& type, std::string_view j
       if (const auto* message = pb::DescriptorPool::generated_pool()->FindMessageTypeByName(type))
         return message_from_json(*pb::MessageFactory::generated_factory()->GetPrototype(message), json);
       if (inspected != nullptr)
-        return detail::struct_from_json(*inspected, nlohmann::json::parse(json));
+        return detail::struct_from_json(*inspected, json);
     } catch (const std::exception& e) {
       reason = e.what();
     } catch (...) {

@@ -40,7 +40,6 @@ struct inspected_type;
                                                                 std::string_view bytes);
 
 /// The inverse, for the types whose `message_name` this program uses. Throws std::invalid_argument with the reason.
-/// \pre `json` is valid and its depth is limited, because that decides the depth of the stack.
 [[nodiscard]] std::string stored_message_from_json(const std::string& type, std::string_view json);
 
 /// Returns the JSON fields "body", "body_base64" or both for such a message, without braces.

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Deterministic encoding of Protobuf messages.
+#include "actors/protobuf_versions.hpp"
 #include "runtime/framework/replicated/codec/value_codec.hpp"
 
 #include <google/protobuf/io/coded_stream.h>
@@ -33,10 +34,34 @@ std::string encode_protobuf(const google::protobuf::Message& message) {
   return bytes;
 }
 
-bool decode_protobuf(std::string_view bytes, google::protobuf::Message& message) {
-  return bytes.size() <= INT_MAX &&
-         message.ParsePartialFromArray(bytes.data(), static_cast<int>(bytes.size())) &&
-         message.IsInitialized();
+bool decode_protobuf(std::string_view bytes, google::protobuf::Message& message,
+                     const decode_options& options) {
+  if (bytes.size() > INT_MAX ||
+      !message.ParsePartialFromArray(bytes.data(), static_cast<int>(bytes.size())) ||
+      !message.IsInitialized())
+    return false;
+  if (!options.refuses_unknown_fields)
+    return true;
+  const auto size = message.ByteSizeLong();
+  message.DiscardUnknownFields();
+  if (message.ByteSizeLong() == size)
+    return true;
+  if (options.cause != nullptr)
+    *options.cause = "it has a field that this program does not know";
+  return false;
+}
+
+std::string inspected_bytes(const google::protobuf::Message& message, bool as_text) {
+  if (as_text)
+    return fields_text(message);
+  std::string bytes;
+  {
+    google::protobuf::io::StringOutputStream sink{&bytes};
+    google::protobuf::io::CodedOutputStream out{&sink};
+    out.SetSerializationDeterministic(true);
+    message.SerializePartialToCodedStream(&out);
+  }
+  return bytes;
 }
 
 }  // namespace quorate::detail

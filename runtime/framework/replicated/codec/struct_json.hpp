@@ -2,9 +2,8 @@
 // Converts between stored structs and JSON. docs/reference/http.md defines the mapping.
 #pragma once
 
+#include "runtime/base/json/json_document.hpp"
 #include "runtime/framework/replicated/codec/inspected_type.hpp"
-
-#include <nlohmann/json_fwd.hpp>
 
 #include <memory>
 #include <optional>
@@ -46,8 +45,17 @@ struct struct_json {
 /// The same for an object of that type. Returns nothing if its `inspect` fails.
 [[nodiscard]] std::optional<struct_json> inspected_to_json(const inspected_type& type, const void* object);
 
-/// Returns the encoded value. Throws std::invalid_argument with the path of a wrong field.
-/// \pre The depth of `document` is limited, because it decides that of the stack.
-[[nodiscard]] std::string struct_from_json(const inspected_type& type, const nlohmann::json& document);
+enum class json_origin : std::uint8_t {
+  client,  ///< it may omit the fields of QUORATE_DEFAULTS; numbers must be finite, and enum values have a name
+  node     ///< an administrator's copy of what a node has printed: all fields, with any value
+};
+
+/// Returns an object of the type. Throws std::invalid_argument with the path of a wrong field.
+[[nodiscard]] std::shared_ptr<void>
+inspected_from_json(const inspected_type& type, const encoding::json_value& given, json_origin origin);
+
+/// The same from a text, and encoded.
+[[nodiscard]] std::string struct_from_json(const inspected_type& type, std::string_view text,
+                                           json_origin origin = json_origin::client);
 
 }  // namespace quorate::detail

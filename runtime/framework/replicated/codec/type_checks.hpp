@@ -16,8 +16,11 @@
 
 namespace quorate::detail {
 
+/// Initializes any member of Struct. It does not fit a base with members, so the compiler goes on to those.
+template <class Struct>
 struct any_member {
   template <class T>
+  requires(!std::is_base_of_v<T, Struct> || (std::is_empty_v<T> && !std::is_same_v<T, Struct>))
   operator T() const;  // NOLINT(google-explicit-constructor)
 };
 
@@ -28,11 +31,27 @@ struct any_base {
   operator T() const;  // NOLINT(google-explicit-constructor)
 };
 
-template <class Struct, std::size_t... Index>
+template <class Struct>
+struct any_empty_base {
+  template <class T>
+  requires(std::is_base_of_v<T, Struct> && !std::is_same_v<T, Struct> && std::is_empty_v<T>)
+  operator T() const;  // NOLINT(google-explicit-constructor)
+};
+
+template <class Struct, class Initializer, std::size_t... Index>
 constexpr bool takes_initializers(std::index_sequence<Index...>) {
   return requires {
-    Struct{std::conditional_t<Index != 0, any_member, any_member>{}...};
+    Struct{std::conditional_t<Index != 0, Initializer, Initializer>{}...};
   };
+}
+
+/// The empty bases in front of all members.
+template <class Struct, std::size_t Count = 0>
+constexpr std::size_t empty_bases() {
+  if constexpr (takes_initializers<Struct, any_empty_base<Struct>>(std::make_index_sequence<Count + 1>{}))
+    return empty_bases<Struct, Count + 1>();
+  else
+    return Count;
 }
 
 /// An array takes one initializer for each element.
@@ -42,16 +61,53 @@ template <class Element, std::size_t Size>
 inline constexpr std::size_t initializer_count<Element[Size]> =
     Size* initializer_count<Element>;  // NOLINT(modernize-avoid-c-arrays)
 
-/// Only the members of an aggregate without a base class can be counted. Other structs pass.
+/// Only the members of an aggregate can be counted, and those of its bases if they are aggregates too.
 template <class Struct, class... Listed>
 constexpr void check_all_listed() {
-  if constexpr (std::is_aggregate_v<Struct>)
-    if constexpr (!requires { Struct{any_base<Struct>{}}; }) {
-      constexpr auto one_more = (initializer_count<Listed> + ... + 1);
-      constexpr auto lists_all_members = !takes_initializers<Struct>(std::make_index_sequence<one_more>{});
-      static_assert(lists_all_members, "quorate: QUORATE_FIELDS omits a member, whose value would be lost; "
-                                       "list it, or use QUORATE_SOME_FIELDS");
+  static_assert(
+      std::is_aggregate_v<Struct>,
+      "quorate: QUORATE_FIELDS cannot check a struct with a constructor, private members or virtual "
+      "functions; make sure that the list is complete, and use QUORATE_SOME_FIELDS");
+  if constexpr (std::is_aggregate_v<Struct>) {
+    constexpr auto has_base = requires {
+      Struct{any_base<Struct>{}};
     }
+    &&!std::is_empty_v<Struct>;
+    constexpr auto count = (initializer_count<Listed> + ... + empty_bases<Struct>());
+    constexpr auto lists_all_members =
+        !takes_initializers<Struct, any_member<Struct>>(std::make_index_sequence<count + 1>{}) &&
+        (!has_base || takes_initializers<Struct, any_member<Struct>>(std::make_index_sequence<count>{}));
+    static_assert(lists_all_members,
+                  "quorate: QUORATE_FIELDS omits a member, whose value would be lost; list "
+                  "it, also if it is a base's, or use QUORATE_SOME_FIELDS");
+  }
+}
+
+/// Only the `inspect` of QUORATE_FIELDS has an overload for it, which returns the struct that has the list.
+struct list_owner_probe {};
+
+template <class T>
+concept inherits_list = requires(T* value) {
+  requires !std::is_same_v<decltype(quorate_list_owner(value)), T*>;
+};
+
+template <class T>
+concept inspected_by_list = requires(list_owner_probe& probe, T& value) {
+  typename decltype(inspect(probe, value))::type;
+};
+
+template <class T>
+concept adds_members = requires {
+  T{any_base<T>{}, any_member<T>{}};
+};
+
+/// Whether T would be stored by the list of a base, without members of its own.
+template <class T>
+constexpr bool loses_own_members() {
+  if constexpr (inherits_list<T>)
+    if constexpr (inspected_by_list<T>)
+      return !std::is_aggregate_v<T> || adds_members<T>;
+  return false;
 }
 
 template <class T>
@@ -113,7 +169,15 @@ constexpr bool check_value_type() {
     else
       return check_value_type<Inspector, typename type::value_type>();
   } else if constexpr (std::is_same_v<access, by::inspect>) {
-    return true;
+    constexpr auto has_own_list = !loses_own_members<type>();
+    static_assert(has_own_list,
+                  "quorate: this struct has only the QUORATE_FIELDS of its base, so its own members "
+                  "would be lost; give it a list with all members");
+    return has_own_list;
+  } else if constexpr (std::is_same_v<access, by::none>) {
+    static_assert(!std::is_same_v<access, by::none>,
+                  "quorate: this type has no encoding; write QUORATE_FIELDS(its name, its members...) in it");
+    return false;
   } else {
     return check_parts<Inspector>(std::type_identity<type>{});
   }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/framework/replicated/codec/type_shape.hpp"
 
-#include "runtime/framework/replicated/codec/json_deserializer.hpp"
 #include "runtime/framework/replicated/codec/struct_json.hpp"
 
 #include <google/protobuf/message.h>
@@ -10,6 +9,7 @@
 #include <algorithm>
 #include <array>
 #include <deque>
+#include <ranges>
 
 namespace quorate::detail {
 
@@ -50,6 +50,8 @@ std::string name_of_part(type_shape& shape, const std::string& pointer) {
     return "string";
   case shape_form::bytes:
     return "bytes";
+  case shape_form::enumeration:
+    return "enum";
   case shape_form::list:
     return with_parts("list", pointer);
   case shape_form::tuple:
@@ -67,7 +69,7 @@ std::string name_of_part(type_shape& shape, const std::string& pointer) {
 
 /// Loads one sample value, and records the shapes that it passes. Only the target object and those around it get
 /// elements in their lists and values in their optional fields, so the sample is finite.
-class type_shape::probe final : public json_deserializer {
+class type_shape::probe final : public struct_source {
 public:
   using type_list = caf::span<const caf::type_id_t>;
 
@@ -85,27 +87,25 @@ public:
   /// Makes the next probe offer another value in the place of the last one. Returns false if none is left.
   bool change_last_value() { return last_value_ && shape_.refusals_[*last_value_]++ < sample_numbers.size(); }
 
-  bool omits(caf::string_view name) override {
-    if (open_.back().pointer != target_)
-      return !is_within(target_, field_pointer(open_.back().pointer, to_string(name)));
-    // A field is loaded only once, so that one which fails does not hide the others.
-    return std::exchange(target_field(name).keeps_default, true);
+  bool read_struct(const struct_description& type, struct_description::member_addresses members) override {
+    open_object(type.id, &type);
+    for (const auto& [member, address] : std::views::zip(type.members, members))
+      if (!omits(member) && !member.load(*this, member.name, address))
+        return false;
+    return end_object();
   }
-  bool read(google::protobuf::Message& message) override {
+  bool read_enum(const enum_description& type, std::int64_t& number) override {
+    if (const auto sample = offer({.kind = shape_form::enumeration, .size = type.bytes, .names = &type}))
+      number = *sample < type.values.size() ? type.values[*sample].number : 1;
+    return true;
+  }
+  bool read_message(google::protobuf::Message& message) override {
     record({shape_form::protobuf, 0, {}, message.GetDescriptor()});
     return true;
   }
 
   bool fetch_next_object_type(caf::type_id_t&) override { return false; }
-  bool begin_object(caf::type_id_t id, caf::string_view) override {
-    value_shape object{shape_form::object};
-    if (id != caf::invalid_type_id && describe_caf_type(id))
-      object.types.push_back(id);
-    auto pointer = record(object);
-    const auto is_filled = is_within(target_, pointer);
-    open_.push_back({std::move(pointer), true, is_filled ? nested_lists_max : 0});
-    return true;
-  }
+  bool begin_object(caf::type_id_t id, caf::string_view) override { return open_object(id, nullptr); }
   bool end_object() override {
     found_.is_complete |= open_.back().pointer == target_;
     return close();
@@ -181,6 +181,23 @@ private:
     std::string field = {};  ///< the pointer of an object's current field
   };
 
+  bool open_object(caf::type_id_t id, const struct_description* listed) {
+    value_shape object{.kind = shape_form::object, .listed = listed};
+    if (id != caf::invalid_type_id && describe_caf_type(id))
+      object.types.push_back(id);
+    auto pointer = record(object);
+    const auto is_filled = is_within(target_, pointer);
+    open_.push_back({std::move(pointer), true, is_filled ? nested_lists_max : 0});
+    return true;
+  }
+  bool omits(const member_description& member) {
+    if (open_.back().pointer != target_)
+      return !is_within(target_, field_pointer(open_.back().pointer, member.name));
+    auto& field = target_field({member.name.data(), member.name.size()});
+    field.is_defaulted = member.is_defaulted;
+    // A field is loaded only once, so that one which fails does not hide the others.
+    return std::exchange(field.is_listed, true);
+  }
   field_shape& target_field(caf::string_view name) {
     const auto known = std::ranges::find(found_.fields, to_string(name), &field_shape::name);
     return known != found_.fields.end() ? *known : found_.fields.emplace_back(field_shape{to_string(name)});
@@ -265,7 +282,7 @@ const object_shape& type_shape::object_at(const std::string& pointer) {
     probe run{*this, pointer, object};
     tries_again = !run.load() && (object.fields.size() > known || run.change_last_value());
   }
-  if (!is_new || !std::ranges::any_of(object.fields, &field_shape::keeps_default))
+  if (!is_new || !std::ranges::any_of(object.fields, &field_shape::is_listed))
     return object;
   // All fields are known now, so this probe omits them.
   if (const auto sample = probe{*this, pointer, object}.load()) {

@@ -31,6 +31,7 @@ struct value_shape {
     list,
     tuple,
     map,  ///< a list of tuples
+    enumeration,
     variant,
     object,
     protobuf
@@ -41,14 +42,17 @@ struct value_shape {
   /// The alternatives of a variant, or the type of an object if CAF knows it.
   std::vector<caf::type_id_t> types = {};
   const google::protobuf::Descriptor* descriptor = nullptr;
+  const struct_description* listed = nullptr;  ///< of an object with QUORATE_FIELDS
+  const enum_description* names = nullptr;
 
   bool operator==(const value_shape&) const = default;
 };
 
 struct field_shape {
   std::string name;
-  bool is_optional = false;    ///< a std::optional, or a field with a fallback
-  bool keeps_default = false;  ///< a member of a struct with QUORATE_FIELDS
+  bool is_optional = false;   ///< a std::optional, or a field with a fallback
+  bool is_listed = false;     ///< a member of a struct with QUORATE_FIELDS
+  bool is_defaulted = false;  ///< one of its QUORATE_DEFAULTS
 
   bool operator==(const field_shape&) const = default;
 };

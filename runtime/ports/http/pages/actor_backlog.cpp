@@ -9,6 +9,7 @@
 #include "runtime/ports/gateway/monitor_backend.hpp"
 #include "runtime/ports/http/http_options.hpp"
 #include "runtime/ports/http/json_text.hpp"
+#include "runtime/ports/http/pages/actor_repairs.hpp"
 #include "runtime/ports/http/pages/pages.hpp"
 #include "runtime/ports/http/pages/paging.hpp"
 
@@ -26,6 +27,8 @@ nlohmann::ordered_json backlog_json(const effect_wire::Head& head) {
                               {"messages", head.letters()}, {"message_bytes", head.letter_bytes()},
                               {"events", head.events()},    {"dead_letters", dead_letters_in(head)},
                               {"time_ms", head.now_ms()},   {"paused", head.paused()}};
+  if (head.is_isolated())
+    page["isolated"] = true;
   if (head.timers() > 0)
     page["next_timer_ms"] = effect_rows::number_in(head.first_timer());
   return page;
@@ -158,17 +161,6 @@ page_result list_table(const page_request& asked, const edge_backend& node, Sele
                              }));
 }
 
-own_request repair_request(Repair repair) {
-  own_request write{{}, answer_with<effect_wire::Repaired>(&repaired_json)};
-  write.request.kind = request_kind::write;
-  if (repair.of().table() == Selection::TIMERS && !repair.of().actor().empty())
-    write.request.key = repair.of().actor() + "/" + repair.of().key();
-  effect_wire::Request request;
-  *request.mutable_repair() = std::move(repair);
-  write.request.body = encode_effects_request(request);
-  return write;
-}
-
 /// Changes the timer or consumer that the parameter `name` identifies. By default it is erased.
 page_result change_named(const page_request& asked, const edge_backend& node, Selection::Table table,
                          const std::string& name, Repair repair = {}) {
@@ -216,6 +208,18 @@ page_result change_group(const edge_backend& node, Repair::Action action) {
 }
 
 }  // namespace
+
+own_request repair_request(Repair repair) {
+  own_request write{{}, answer_with<effect_wire::Repaired>(&repaired_json)};
+  write.request.kind = request_kind::write;
+  if (repair.action() == Repair::ERASE && repair.of().table() == Selection::TIMERS &&
+      !repair.of().actor().empty())
+    write.request.key = repair.of().actor() + "/" + repair.of().key();
+  effect_wire::Request request;
+  *request.mutable_repair() = std::move(repair);
+  write.request.body = encode_effects_request(request);
+  return write;
+}
 
 std::optional<http_answer> refuse_without_effects(const edge_backend& node, const std::string* actor) {
   const auto* machine = node.data->hosted_machine();

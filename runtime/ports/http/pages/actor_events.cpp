@@ -3,7 +3,7 @@
 #include "actors/wording.hpp"
 #include "runtime/framework/effects/effect_rows.hpp"
 #include "runtime/framework/effects/event_table.hpp"
-#include "runtime/framework/host/actor_batch.hpp"
+#include "runtime/framework/host/actor_placement.hpp"
 #include "runtime/framework/replicated/codec/json_codec.hpp"
 #include "runtime/framework/replicated/event_types.hpp"
 #include "runtime/framework/replicated/trace_link.hpp"
@@ -139,7 +139,7 @@ std::optional<http_answer> refuse_event_reader(const page_request& asked, const 
     return refusal;
   if (const auto& own = *find_actor(actors_of(*node.data->hosted_machine()), actor);
       own.keyspace && *own.keyspace != asked.keyspace && (own.keyspace->empty() || !may_be_copy(asked, node)))
-    return bad_parameter(where_to_reach(own));
+    return bad_parameter(where_to_reach(own.name, *own.keyspace));
   return std::nullopt;
 }
 

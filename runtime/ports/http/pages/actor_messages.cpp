@@ -8,6 +8,7 @@
 #include "runtime/framework/replicated/codec/json_codec.hpp"
 #include "runtime/framework/replicated/codec/struct_json.hpp"
 #include "runtime/framework/replicated/codec/type_shape.hpp"
+#include "runtime/framework/schema/sample_value.hpp"
 #include "runtime/ports/http/http_options.hpp"
 #include "runtime/ports/http/json_text.hpp"
 #include "runtime/ports/http/pages/json_body.hpp"
@@ -39,22 +40,42 @@ std::string listed_messages(const replicated_actor& actor) {
   return quorate::listed(names);
 }
 
-std::variant<actor_request, http_answer>
-read_actor_request(const replicated_actor& actor, const message_handler& handler, std::string_view body) {
+/// A class may give all its messages the empty key on purpose.
+bool has_key_fields(const message_handler& handler) try {
+  return handler.message_shape != nullptr &&
+         !handler.key_of(sample_value(handler.message_shape().shape(), 0)).value_or("").empty();
+} catch (const std::exception&) {
+  return true;
+}
+
+std::variant<actor_request, http_answer> read_actor_request(const replicated_actor& actor,
+                                                            const message_handler& handler,
+                                                            std::string_view body, std::uint32_t level,
+                                                            bool needs_key) {
   // The JSON parser checks the encoding.
   if (body.starts_with(encoding::byte_order_mark))
     body.remove_prefix(encoding::byte_order_mark.size());
   if (body.find_first_not_of(" \t\r\n") == std::string_view::npos)
     body = "{}";
-  const auto document = parse_json_body(body);
-  if (document.is_discarded())
+  const auto document = encoding::json_document::parse(body);
+  if (!document)
     return body_error_answer(json_fault_of(body));
   std::string message;
   std::optional<std::string> key;
   try {
-    message = handler.prototype != nullptr ? message_from_json(*handler.prototype, body)
-                                           : detail::struct_from_json(*handler.message_type, document);
-    key = handler.key_of ? handler.key_of(message) : std::nullopt;
+    if (handler.prototype != nullptr) {
+      message = message_from_json(*handler.prototype, body);
+      key = handler.key_of ? handler.key_of(message) : std::nullopt;
+    } else {
+      const auto object =
+          detail::inspected_from_json(*handler.message_type, document->root(), detail::json_origin::client);
+      const detail::encoding_scope for_any_release{level >= schema_level ? detail::omission::marked_defaults
+                                                                         : detail::omission::none};
+      message = detail::encode_inspected(handler.message_type->save, object.get());
+      key = handler.key_of_object != nullptr ? handler.key_of_object(object.get()) : std::nullopt;
+    }
+    if (needs_key && key && key->empty() && has_key_fields(handler))
+      throw std::invalid_argument{"its key is empty"};
   } catch (const std::exception& e) {
     return error_answer(http_error::wrong_field,
                         "The body is not a valid " + handler.name + ": " + json_error_text(e.what()));
@@ -124,8 +145,9 @@ find_json_message(const replicated_actor& actor, std::string_view kind, std::str
 }
 
 std::optional<http_answer> read_json_message(const replicated_actor& actor, const message_handler& handler,
-                                             std::string_view body, own_request& call) {
-  auto read = read_actor_request(actor, handler, body);
+                                             std::string_view body, const edge_backend& node,
+                                             own_request& call, bool needs_key) {
+  auto read = read_actor_request(actor, handler, body, node.data->level(), needs_key);
   if (auto* wrong = std::get_if<http_answer>(&read))
     return std::move(*wrong);
   auto& request = std::get<actor_request>(read);

@@ -8,6 +8,10 @@
 
 #include <nlohmann/json_fwd.hpp>
 
+namespace quorate {
+class data_backend;
+}
+
 namespace quorate::pages {
 
 inline constexpr std::size_t json_error_bytes_max = 300;
@@ -17,6 +21,9 @@ inline constexpr std::size_t json_error_bytes_max = 300;
 
 /// Returns the replicated actors of this node's program.
 [[nodiscard]] std::span<const replicated_actor> hosted_actors(const edge_backend& node);
+
+/// Returns the state of the actors' service in group 0; null unless this node is ready. A full disk stops only writes.
+[[nodiscard]] std::shared_ptr<const store_view> readable_actor_rows(const data_backend& data);
 
 /// Whether `actor` is a workflow, and every workflow has this handler. Such messages have routes of their own.
 [[nodiscard]] bool is_workflow_request(const replicated_actor& actor, const message_handler& handler);
@@ -35,9 +42,11 @@ void add_response_type(nlohmann::ordered_json& message, const message_handler& h
 find_json_message(const replicated_actor& actor, std::string_view kind, std::string_view message_name);
 
 /// Sets the key and body of `call`, and the conversion of its response. Returns what is wrong with `body`.
+/// Without `needs_key`, the message's key may be empty.
 [[nodiscard]] std::optional<http_answer> read_json_message(const replicated_actor& actor,
                                                            const message_handler& handler,
-                                                           std::string_view body, own_request& call);
+                                                           std::string_view body, const edge_backend& node,
+                                                           own_request& call, bool needs_key = true);
 
 template <class Named>
 std::string listed_names(std::span<const Named> all) {

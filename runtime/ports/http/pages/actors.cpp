@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // GET /actors and POST /actors/NAME/MESSAGE: replicated actors as JSON.
-#include "runtime/framework/host/actor_batch.hpp"
 #include "runtime/framework/host/actor_host.hpp"
+#include "runtime/framework/host/actor_placement.hpp"
 #include "runtime/framework/workflows/workflow_definition.hpp"
 #include "runtime/machines/actor_machine.hpp"
 #include "runtime/ports/http/json_text.hpp"
@@ -17,15 +17,10 @@ std::span<const replicated_actor> hosted_actors(const edge_backend& node) {
   return machine == nullptr ? std::span<const replicated_actor>{} : actors_of(*machine);
 }
 
-namespace {
-
-/// A full disk stops only writes.
 std::shared_ptr<const store_view> readable_actor_rows(const data_backend& data) {
   const auto health = data.health();
   return health.ok || health.why == errc::disk_full ? data.local_state(actor_service) : nullptr;
 }
-
-}  // namespace
 
 page_result get_actors(const page_request&, const edge_backend& node) {
   if (auto refusal = refusal_before_joining(node))
@@ -51,9 +46,9 @@ page_result get_actors(const page_request&, const edge_backend& node) {
                     {"version", actor.version},
                     {"enabled_version", actor_host::enabled_version(*rows, actor.name).value_or(0)},
                     {"messages", std::move(messages)}});
-    if (actor.keyspace)
-      list.back()["keyspace"] = *actor.keyspace;
-    if (check_placement(actor, group_location{}, *rows, actor_lifecycle_level))
+    if (const auto home = home_of(actor, *rows))
+      list.back()["keyspace"] = *home;
+    if (check_placement(actor, group_location{}, *rows, level_for_queries(*rows)))
       list.back()["needs_keyspace"] = true;
   }
   return http_answer{.body = nlohmann::ordered_json{{"actors", std::move(list)}}.dump()};
@@ -87,7 +82,7 @@ page_result post_actor_message(const page_request& asked, const edge_backend& no
                            " is a command; consistency=local applies only to queries.");
     call.request.kind = request_kind::write;
   }
-  if (auto wrong = read_json_message(*actor, *handler, asked.body, call))
+  if (auto wrong = read_json_message(*actor, *handler, asked.body, node, call))
     return std::move(*wrong);
   if (const auto* key = asked.query.find("key");
       key != nullptr && call.request.key != actor->name + '/' + *key)

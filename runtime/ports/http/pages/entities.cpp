@@ -68,8 +68,8 @@ http_answer entity_keys_answer(bool is_from_all_shards, std::uint32_t limit, std
   return {.body = out + "]," + next_field(*page) + '}'};
 }
 
-http_answer entity_answer(const std::string& key, const std::vector<detail::stored_collection>& declared,
-                          bool is_first_page, std::string_view body) {
+http_answer entity_answer(const std::string& key, const replicated_actor& declared, bool is_first_page,
+                          std::string_view body) {
   effect_wire::Entity page;
   if (!page.ParseFromArray(body.data(), static_cast<int>(body.size())))
     return unreadable_answer();
@@ -143,8 +143,7 @@ effect_wire::EntityRow read_correction(const nlohmann::json& body, const replica
   repair.set_version(byte_reader{version}.little<std::uint64_t>());
   effect_wire::EntityRow row;
   row.set_name(*name);
-  const auto* declared =
-      find_stored(actor.stored, *name, body.contains("entry") || body.contains("entry_base64"));
+  const auto* declared = actor.find_stored(*name, body.contains("entry") || body.contains("entry_base64"));
   if (auto entry = read_stored_field(body, "entry", declared, stored_key_from_json))
     row.set_entry(std::move(*entry));
   if (auto value = read_stored_field(body, "value", declared, stored_value_from_json))
@@ -184,8 +183,8 @@ page_result get_entity(const page_request& asked, const edge_backend& node) {
   if (auto wrong = read_entity_page(asked, wanted, read))
     return std::move(*wrong);
   read.request.body = to_service(actor_service, std::string{entity_query} + wanted.SerializeAsString());
-  read.answer = std::bind_front(entity_answer, wanted.of().key(),
-                                find_actor(hosted_actors(node), asked.name)->stored, wanted.from().empty());
+  const replicated_actor declared{.name = {}, .stored = find_actor(hosted_actors(node), asked.name)->stored};
+  read.answer = std::bind_front(entity_answer, wanted.of().key(), declared, wanted.from().empty());
   return read;
 }
 

@@ -40,7 +40,11 @@ std::optional<std::string> stored_key_json(const stored_collection& declared, st
 }
 
 std::optional<detail::struct_json> stored_value_json(const stored_collection& declared,
-                                                     std::string_view encoded) {
+                                                     std::string_view stored) {
+  const auto current = declared.with_conversions().in_current_generation(stored);
+  if (!current)
+    return std::nullopt;
+  const std::string_view encoded = *current;
   if (declared.type != nullptr)
     return detail::struct_to_json(*declared.type, encoded);
   auto text = declared.prototype != nullptr
@@ -66,13 +70,6 @@ void append_key_part(std::string& out, const stored_collection::key_part& part, 
 
 }  // namespace
 
-const stored_collection* find_stored(std::span<const stored_collection> declared, std::string_view name,
-                                     bool is_map) {
-  const auto found = std::ranges::find_if(
-      declared, [&](const stored_collection& one) { return one.name == name && one.is_map == is_map; });
-  return found == declared.end() ? nullptr : &*found;
-}
-
 bool fits_stored_type(const stored_collection& declared, std::string_view encoded) {
   return (declared.type == nullptr && declared.prototype == nullptr) ||
          stored_value_json(declared, encoded).has_value();
@@ -84,9 +81,8 @@ std::string version_text(std::uint64_t version) {
   return version == 0 ? "none" : encoding::to_hex(bytes);
 }
 
-void append_entity_row(std::string& out, const effect_wire::EntityRow& row,
-                       std::span<const stored_collection> declared) {
-  const auto* own = find_stored(declared, row.name(), row.has_entry());
+void append_entity_row(std::string& out, const effect_wire::EntityRow& row, const replicated_actor& actor) {
+  const auto* own = actor.find_stored(row.name(), row.has_entry());
   append_bytes_field(out += '{', "name", row.name());
   if (const auto key = own != nullptr && row.has_entry() ? stored_key_json(*own, row.entry()) : std::nullopt)
     out.append(R"(,"entry":)").append(*key);
@@ -112,11 +108,12 @@ std::string stored_key_from_json(const stored_collection& declared, const nlohma
 }
 
 std::string stored_value_from_json(const stored_collection& declared, const nlohmann::json& value) {
-  if (declared.prototype != nullptr)
-    return message_from_json(*declared.prototype, value.dump());
-  if (declared.type == nullptr)
+  if (declared.prototype == nullptr && declared.type == nullptr)
     throw std::invalid_argument{"its type has no JSON form"};
-  return detail::struct_from_json(*declared.type, value);
+  return declared.with_conversions().tagged(
+      declared.prototype != nullptr
+          ? message_from_json(*declared.prototype, value.dump())
+          : detail::struct_from_json(*declared.type, value.dump(), detail::json_origin::node));
 }
 
 }  // namespace quorate::pages

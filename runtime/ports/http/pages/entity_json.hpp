@@ -9,16 +9,11 @@
 
 namespace quorate::pages {
 
-/// Returns null if the class does not declare it.
-[[nodiscard]] const detail::stored_collection*
-find_stored(std::span<const detail::stored_collection> declared, std::string_view name, bool is_map);
-
 /// Also true if the type has no JSON form.
 [[nodiscard]] bool fits_stored_type(const detail::stored_collection& declared, std::string_view encoded);
 
 /// Appends an object. What has no declared type, or does not have that type, is in the fields that end in _base64.
-void append_entity_row(std::string& out, const effect_wire::EntityRow& row,
-                       std::span<const detail::stored_collection> declared);
+void append_entity_row(std::string& out, const effect_wire::EntityRow& row, const replicated_actor& actor);
 
 /// These two return the encoded form. They throw std::invalid_argument with the reason.
 [[nodiscard]] std::string stored_key_from_json(const detail::stored_collection& declared,

@@ -16,11 +16,22 @@ namespace {
 
 using value_form = detail::value_shape::form;
 
-/// A node prints null for a number that is not finite.
+/// A node prints a string for a number that is not finite, and only an `extended_double` accepts one.
 openapi_json struct_real_schema(std::size_t bytes, schema_use use) {
-  return use == schema_use::input
-             ? real_schema(bytes, use)
-             : nullable_schema(basic_schema("number", bytes == sizeof(float) ? "float" : "double"));
+  auto schema = real_schema(bytes, use);
+  return use == schema_use::input ? schema["anyOf"][0] : schema;
+}
+
+/// A node prints a value without a name as its number.
+openapi_json struct_enum_schema(const detail::enum_description& type, schema_use use) {
+  std::vector<std::string> names;
+  auto numbers = integer_schema(type.is_signed, type.bytes, schema_use::output);
+  for (const auto& [number, name] : type.values) {
+    names.push_back(name);
+    if (use == schema_use::input && !type.is_open)
+      numbers["enum"].push_back(number);
+  }
+  return names.empty() ? numbers : any_of_schemas({enum_schema(names), numbers});
 }
 
 openapi_json struct_string_schema(schema_use use, schema_components& components) {
@@ -74,7 +85,7 @@ openapi_json message_schemas::of_response(const message_handler& handler) {
   if (name == "void")
     return schema_reference("Empty");
   if (name == "bool" || name == "string")
-    return basic_schema(name == "bool" ? "boolean" : "string");
+    return name == "bool" ? basic_schema("boolean") : struct_string_schema(use, components_);
   if (name == "int64" || name == "uint64")
     return integer_schema(name == "int64", sizeof(std::int64_t), use);
   if (name == "double")
@@ -121,6 +132,8 @@ openapi_json message_schemas::of_part(explored_type& whole, const std::string& p
     return integer_schema(value.kind == value_form::signed_integer, value.size, use);
   case value_form::real:
     return struct_real_schema(value.size, use);
+  case value_form::enumeration:
+    return struct_enum_schema(*value.names, use);
   case value_form::text:
     return struct_string_schema(use, components_);
   case value_form::bytes:
@@ -193,16 +206,19 @@ openapi_json message_schemas::define_struct(explored_type& whole, const std::str
   for (const auto& field : object.fields) {
     const auto part = detail::type_shape::field_pointer(pointer, field.name);
     auto property = of_part(whole, part, use);
-    if (is_input && field.is_optional)
+    // An empty optional is printed as null if its default has a value.
+    const auto is_printed = !field.is_optional || !defaults.value(field.name, openapi_json{}).is_null();
+    if (field.is_optional && (is_input || is_printed))
       property = nullable_schema(std::move(property));
     // OpenAPI 3.0 ignores all that stands beside a reference.
-    if (is_input && defaults.contains(field.name) && !defaults[field.name].is_null() &&
-        !property.contains("$ref"))
+    if (is_input && (field.is_defaulted || field.is_optional) && defaults.contains(field.name) &&
+        !defaults[field.name].is_null() && !property.contains("$ref"))
       property["default"] = defaults[field.name];
     add_property(schema, field.name, std::move(property),
-                 !field.is_optional && !(is_input && field.keeps_default));
+                 is_input ? !field.is_optional && !field.is_defaulted : is_printed);
     if (const auto& value = whole.shape.value_at(part); value.kind == value_form::variant)
-      add_property(schema, detail::variant_tag(field.name), variant_tag_schema(value), false);
+      add_property(schema, detail::variant_tag(field.name), variant_tag_schema(value),
+                   !is_input && !field.is_optional);
   }
   if (!object.is_complete) {
     schema["description"] = "It may have further fields: its inspect function has refused the sample values.";

@@ -85,7 +85,8 @@ constexpr std::array<std::string_view, 3> run_result_parameters{"key", "timeout_
 constexpr std::array<std::string_view, 9> run_list_parameters{
     "status", "prefix", "check", "task_waited_ms", "limit", "from", "consistency", "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 4> end_run_parameters{"key", "reason", "timeout_ms", "wait"};
-constexpr std::array<std::string_view, 4> retry_run_parameters{"key", "resend", "timeout_ms", "wait"};
+constexpr std::array<std::string_view, 5> retry_run_parameters{"key", "resend", "accept_changes",
+                                                               "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 3> erase_run_parameters{"key", "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 3> task_parameters{"task", "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 6> entity_list_parameters{"prefix",      "from",       "limit",
@@ -93,6 +94,8 @@ constexpr std::array<std::string_view, 6> entity_list_parameters{"prefix",      
 constexpr std::array<std::string_view, 6> entity_parameters{"key",         "from",       "limit",
                                                             "consistency", "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 3> correction_parameters{"key", "timeout_ms", "wait"};
+constexpr std::array<std::string_view, 4> type_parameters{"actor", "name", "timeout_ms", "wait"};
+constexpr std::array<std::string_view, 4> move_parameters{"actor", "to", "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 1> winner_parameters{"node"};
 
 /// It acts on this node alone, and does not need the log.
@@ -299,6 +302,12 @@ constexpr auto table = std::to_array<http_page>({
     actor_admin_page(post, "/actors/skip", skip_parameters, skip_actor_events),
     actor_admin_page(post, "/actors/pause", access_parameters, pause_actors),
     actor_admin_page(post, "/actors/resume", access_parameters, resume_actors),
+    actor_admin_page(post, "/actors/connect", access_parameters, connect_actors),
+    actor_admin_page(post, "/actors/move", move_parameters, move_actor_data),
+    actor_admin_page(get, "/actors/misplaced", consumer_list_parameters, get_misplaced_entries),
+    actor_admin_page(del, "/actors/type", type_parameters, forget_stored_type),
+    {{get}, "/schema", at_once, {}, get_schema, nullptr, nullptr, nullptr, page_right::observe},
+    actor_admin_page(put, "/schema", access_parameters, put_schema),
     actor_admin_page(post, "/actors/reset_time", access_parameters, reset_actor_time),
     actor_admin_page(get, "/actors/retention", lease_parameters, get_event_retention),
     actor_admin_page(put, "/actors/retention", retention_parameters, put_event_retention),

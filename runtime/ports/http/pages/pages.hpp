@@ -122,6 +122,12 @@ handler delete_actor_consumer;
 handler skip_actor_events;
 handler reset_actor_time;
 handler pause_actors;
+handler connect_actors;
+handler move_actor_data;
+handler get_misplaced_entries;
+handler forget_stored_type;
+handler get_schema;
+handler put_schema;
 handler resume_actors;
 /// Returns the response if the node has no actors with timers, messages and events, or lacks `actor`, which may be null.
 [[nodiscard]] std::optional<http_answer> refuse_without_effects(const edge_backend& node,

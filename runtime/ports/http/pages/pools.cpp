@@ -150,7 +150,7 @@ page_result post_pool_message(const page_request& asked, const edge_backend& nod
     return bad_parameter(*wrong);
   if (auto wrong = asked.query.read_flag("cancel_on_close", call.request.cancels_on_close))
     return bad_parameter(*wrong);
-  if (auto wrong = read_json_message(pool->messages, handler, asked.body, call))
+  if (auto wrong = read_json_message(pool->messages, handler, asked.body, node, call, pool->is_virtual))
     return std::move(*wrong);
   if (is_broadcast)
     make_broadcast_call(call);

@@ -19,9 +19,9 @@ namespace quorate::pages {
 namespace {
 
 /// Makes `call` the command with the input, or with the signal of this type. Returns its handler.
-std::variant<const message_handler*, http_answer> read_run_message(const replicated_actor& actor,
-                                                                   std::optional<std::string_view> signal,
-                                                                   std::string_view body, own_request& call) {
+std::variant<const message_handler*, http_answer>
+read_run_message(const replicated_actor& actor, std::optional<std::string_view> signal, std::string_view body,
+                 const edge_backend& node, own_request& call) {
   const auto& input = actor.workflow->input_type;
   auto found = find_json_message(actor, "workflow", signal.value_or(input));
   const auto* refusal = std::get_if<http_answer>(&found);
@@ -31,7 +31,7 @@ std::variant<const message_handler*, http_answer> read_run_message(const replica
                                                    "; the signals of " + in_quotes(actor.name) + " are: " +
                                                    quorate::listed(actor.workflow->signal_types) + ".");
   call.request.kind = request_kind::write;
-  if (auto wrong = refusal == nullptr ? read_json_message(actor, *handler, body, call) : std::nullopt)
+  if (auto wrong = refusal == nullptr ? read_json_message(actor, *handler, body, node, call) : std::nullopt)
     return std::move(*wrong);
   return found;
 }
@@ -44,10 +44,9 @@ std::string object_with_key(const replicated_actor& actor, const own_request& ca
 }
 
 /// Reads a body with the fields "input" and "signal", as `read_run_message` does.
-std::variant<const message_handler*, http_answer> read_starting_signal(const replicated_actor& actor,
-                                                                       std::string_view signal,
-                                                                       std::string_view body,
-                                                                       own_request& call) {
+std::variant<const message_handler*, http_answer>
+read_starting_signal(const replicated_actor& actor, std::string_view signal, std::string_view body,
+                     const edge_backend& node, own_request& call) {
   const auto both = parse_json_body(body);
   if (both.is_discarded())
     return body_error_answer(json_fault_of(body));
@@ -55,10 +54,10 @@ std::variant<const message_handler*, http_answer> read_starting_signal(const rep
     return error_answer(http_error::wrong_field,
                         R"(With start=true, the body must have the fields "input" and "signal".)");
   own_request start;
-  if (auto input = read_run_message(actor, std::nullopt, both["input"].dump(), start);
+  if (auto input = read_run_message(actor, std::nullopt, both["input"].dump(), node, start);
       std::holds_alternative<http_answer>(input))
     return input;
-  auto found = read_run_message(actor, signal, both["signal"].dump(), call);
+  auto found = read_run_message(actor, signal, both["signal"].dump(), node, call);
   if (std::holds_alternative<http_answer>(found))
     return found;
   if (start.request.key != call.request.key)
@@ -135,7 +134,7 @@ page_result post_run(const page_request& asked, const edge_backend& node) {
     return std::move(*wrong);
   const auto& actor = *find_actor(hosted_actors(node), asked.name);
   own_request call;
-  if (auto found = read_run_message(actor, std::nullopt, asked.body, call);
+  if (auto found = read_run_message(actor, std::nullopt, asked.body, node, call);
       std::holds_alternative<http_answer>(found))
     return std::get<http_answer>(std::move(found));
   call.answer = [object = object_with_key(actor, call)](std::string_view response) {
@@ -155,8 +154,8 @@ page_result post_run_signal(const page_request& asked, const edge_backend& node)
     return bad_parameter(*wrong);
   const auto& actor = *find_actor(hosted_actors(node), name);
   own_request call;
-  auto found = starts ? read_starting_signal(actor, signal, asked.body, call)
-                      : read_run_message(actor, signal, asked.body, call);
+  auto found = starts ? read_starting_signal(actor, signal, asked.body, node, call)
+                      : read_run_message(actor, signal, asked.body, node, call);
   if (auto* wrong = std::get_if<http_answer>(&found))
     return std::move(*wrong);
   const auto& responses = actor.workflow->response_types;

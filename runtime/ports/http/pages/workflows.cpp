@@ -64,6 +64,10 @@ page_result control_run(const page_request& asked, const edge_backend& node, std
   if (const auto wrong = asked.query.read_flag("resend", resend))
     return bad_parameter(*wrong);
   control.set_resend(resend);
+  auto accept_changes = false;
+  if (const auto wrong = asked.query.read_flag("accept_changes", accept_changes))
+    return bad_parameter(*wrong);
+  control.set_accept_changes(accept_changes);
   if (const auto* reason = asked.query.find("reason"))
     control.set_reason(*reason);
   if (control.reason().size() > limits::run_text_bytes_max)
