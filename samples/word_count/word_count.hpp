@@ -23,6 +23,7 @@ struct Store {
   Counts counts;
   std::uint64_t token = 0;
   QUORATE_FIELDS(Store, job, counts, token)
+  QUORATE_DEFAULTS(counts)
 };
 struct Lookup {
   std::string job;

@@ -349,6 +349,8 @@ TEST_CASE("a program recovers its embedded node from a lost majority and from a 
 }
 
 struct keyed_journal : journal {
+  static constexpr bool in_every_keyspace = true;
+  using split = split_rules<split_by_key<"last", std::int64_t>>;
   static std::int64_t key(const Write& write) { return write.writer; }
 };
 
@@ -453,6 +455,7 @@ TEST_CASE("an embedded node restores an encrypted backup, and only with its key"
 
 /// Its query takes many times as long as a client waits for a silent node.
 struct slow_reader {
+  static constexpr bool in_every_keyspace = true;
   std::shared_ptr<std::atomic<std::int64_t>> runs = std::make_shared<std::atomic<std::int64_t>>();
 
   static std::int64_t key(const Last& last) { return last.writer; }

@@ -80,7 +80,7 @@ def main() -> int:
         for keyspace in "checkouts", "amounts":
             node.wait_until_stable(keyspace)
         wait_until("the actors", lambda: node.request(
-            "POST", "/keyspaces/amounts/actors/payments/Add", {"name": "ada"}).status == 200)
+            "POST", "/keyspaces/amounts/actors/payments/Add", {"name": "ada", "amount": 0}).status == 200)
         url = f"http://{node.address}"
         succeed(project, "generate", url)
         succeed(project, "build", url)

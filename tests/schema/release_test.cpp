@@ -277,4 +277,52 @@ TEST_CASE("a stored multimap keeps the order of equal keys, and below level 10 i
   CHECK(encode_value(book{{{1, 9}, {1, 3}}}) == encode_value(book{{{1, 3}, {1, 9}}}));
 }
 
+namespace manual {
+
+struct FirstCard {
+  std::int64_t balance = 0;
+  std::optional<std::string> mail;
+  QUORATE_FIELDS(FirstCard, balance, mail)
+};
+struct first_cards : by_id {
+  using stored = stored_types<stored_value<"card", FirstCard>>;
+  void on(const Touch& touch, state& rows) const {
+    stored::get<"card">(rows).put({touch.amount, "ada@example.com"});
+  }
+};
+
+struct Card {
+  double balance = 0;
+  std::optional<std::string> email;
+  QUORATE_FIELDS(Card, balance, email)
+  QUORATE_CONVERTED(balance, [](std::int64_t cents) { return static_cast<double>(cents) / 100; })
+  QUORATE_RENAMED(email, "mail")
+};
+using Pay = Touch;
+struct cards : by_id {
+  using stored = quorate::stored_types<quorate::stored_value<"card", Card>,
+                                       quorate::stored_map<"limits", std::string, std::int64_t>>;
+
+  void on(const Pay& pay, quorate::state& state) const {
+    auto card = stored::get<"card">(state);  // state.entity().value<Card>("card")
+    auto now = card.get_or();
+    now.balance -= static_cast<double>(pay.amount);
+    card.put(now);
+  }
+  [[nodiscard]] std::string on(const Show&, const state& rows) const {
+    const auto card = stored::get<"card">(rows).get_or();
+    return card.email.value_or("") + " " + std::to_string(card.balance);
+  }
+};
+
+}  // namespace manual
+
+TEST_CASE("the manual's release converts one field and renames another") {
+  test_cluster cluster{{}, release<manual::first_cards>()};
+  CHECK(outcome<manual::first_cards>(cluster, Touch{"a", 350}) == "ok");
+  CHECK(refusal_of(cluster, release<manual::cards>()) == "");
+  CHECK(outcome<manual::cards>(cluster, Touch{"a", 1}) == "ok");
+  CHECK(outcome<manual::cards>(cluster, Show{"a"}) == "ada@example.com 2.500000");
+}
+
 }  // namespace schema_test::releases

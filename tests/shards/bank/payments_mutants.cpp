@@ -108,6 +108,13 @@ void leaving_ignores_the_option(handling& next) {
   next.message = encode_extension(request);
 }
 
+/// From level 10, a run whose version changes stops by itself, before the checker sees it.
+scenario rolling_restart_at_level_9(std::uint64_t seed) {
+  auto plan = rolling_restart(seed);
+  plan.level = 9;
+  return plan;
+}
+
 constexpr bank_mutant all_payment_mutants[] = {
     {"a reply arrives twice", "questions", in_handlers<reply_arrives<2>>, busy},
     {"a reply is lost", "questions", in_handlers<reply_arrives<0>>, busy},
@@ -116,7 +123,7 @@ constexpr bank_mutant all_payment_mutants[] = {
     {"a signal is stored twice", "signals", in_handlers<signal_is_stored_twice>, busy},
     {"a repeated failure of a task counts", "tasks", in_handlers<repeated_failure_counts>, busy},
     {"a run takes its group's version", "versions", in_handlers<version_follows_group, true>,
-     rolling_restart},
+     rolling_restart_at_level_9},
     {"a reply names no run", "late replies", in_handlers<answer_names_no_run>, busy},
     {"a retry ends a wait", "timers", in_handlers<retry_ends_wait>, busy},
     {"a cancellation is dropped", "cancellations", in_handlers<cancellation_is_dropped>, busy},
