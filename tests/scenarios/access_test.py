@@ -110,7 +110,12 @@ EXPECTED = {
     "DELETE /actors/events": (ADMINS,),
     **{f"{method} /actors/{table}": (ADMINS,) for method in ("GET", "DELETE")
        for table in ("timers", "inbox", "outbox", "dead_letters", "consumers")},
-    **{f"POST /actors/{action}": (ADMINS,) for action in ("retry", "skip", "pause", "resume", "reset_time")},
+    **{f"POST /actors/{action}": (ADMINS,)
+       for action in ("retry", "skip", "pause", "resume", "reset_time", "connect", "move")},
+    "GET /actors/misplaced": (ADMINS,),
+    "DELETE /actors/type": (ADMINS,),
+    "GET /schema": (OBSERVERS,),
+    "PUT /schema": (ADMINS,),
     # inspection_test.py checks the grants of a list.
     "GET /actors/{name}/entities": (KNOWN, "/actors/missing/entities"),
     **{f"{method} /actors/{{name}}/entity": (ADMINS, "/actors/missing/entity") for method in ("GET", "PUT")},

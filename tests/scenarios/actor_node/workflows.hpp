@@ -35,7 +35,7 @@ QUORATE_MESSAGE_BLOCK(2, Book, Confirm, GetQuote, Quote, Offer)
 
 namespace trips {
 
-/// Waits for a confirmation, and returns the sum of the quotes that workers supply. It runs in any group.
+/// Waits for a confirmation, and returns the sum of the quotes that workers supply. It names no keyspace.
 struct anywhere {
   using signals = quorate::messages<Confirm>;
   static std::string key(const Book& book) { return book.trip; }

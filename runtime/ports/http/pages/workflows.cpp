@@ -196,8 +196,9 @@ page_result get_workflows(const page_request&, const edge_backend& node) {
                     {"result", actor.workflow->result_type}});
     if (!actor.workflow->response_types.empty())
       list.back()["responses"] = actor.workflow->response_types;
-    if (actor.keyspace)
-      list.back()["keyspace"] = *actor.keyspace;
+    // Clients look for the runs of a workflow without a keyspace in all of them.
+    if (actor.keyspace || (!actor.is_in_every_keyspace && node.data->level() >= schema_level))
+      list.back()["keyspace"] = actor.keyspace.value_or("");
   }
   return http_answer{.body = nlohmann::ordered_json{{"workflows", std::move(list)}}.dump()};
 }
