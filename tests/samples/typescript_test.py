@@ -17,7 +17,7 @@ SETTINGS = """keyspaces = [{ name = "checkouts", shards = 1, replicas = 1, machi
 # The right text, a mistake, and a part of the compiler's complaint.
 MISTAKES = [
     ("price: 30", "prise: 30", "'prise' does not exist"),
-    ("amount: 1", "amount: true", "'true' is not assignable"),
+    ("amount: 1", "amount: true", "'boolean' is not assignable"),
     ("{ started }", "{ startd: started }", "'startd' does not exist"),
     ("stock: number", "stock: string", "'number' is not assignable to type 'string'"),
     ("signals/store::Pay", "signals/store::Pya", "store::Pya"),
