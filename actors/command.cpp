@@ -106,6 +106,50 @@ std::size_t count_commands(std::string_view bytes) {
   return in.little<std::uint8_t>() == format_version ? in.little<std::uint32_t>() : 0;
 }
 
+namespace {
+
+bool take_command(byte_reader& in, command_view& c) {
+  c.id.session = session_id{in.little<std::uint64_t>()};
+  c.id.number = sequence{in.little<std::uint64_t>()};
+  c.done_below = in.little<std::uint64_t>();
+  const auto how = in.little<std::uint8_t>();
+  const auto kind = how & ~(idempotent_flag | known_flag | timed_flag);
+  if (kind > static_cast<std::uint8_t>(command_kind::key_expiry))
+    return false;
+  c.kind = static_cast<command_kind>(kind);
+  const auto key_size = in.little<std::uint32_t>();
+  const auto body_size = in.little<std::uint32_t>();
+  if ((how & idempotent_flag) != 0) {
+    c.idempotency = in.take(in.little<std::uint16_t>());
+    if (c.idempotency.empty() || c.idempotency.size() > limits::idempotency_bytes_max)
+      return false;
+  }
+  if ((how & known_flag) != 0) {
+    const auto who = take_principal(in);
+    if (!who)
+      return false;
+    c.who = *who;
+  }
+  if ((how & timed_flag) != 0) {
+    c.time_ms = in.little<std::uint64_t>();
+    if (c.time_ms == 0)
+      return false;
+  }
+  c.key = in.take(key_size);
+  c.body = in.take(body_size);
+  return in.ok();
+}
+
+}  // namespace
+
+bool has_command_of_kind(std::string_view bytes, command_kind kind) {
+  byte_reader in{bytes.substr(std::min(head_bytes, bytes.size()))};
+  for (command_view c; !in.at_end() && take_command(in, c);)
+    if (c.kind == kind)
+      return true;
+  return false;
+}
+
 std::optional<std::vector<command_view>> decode_commands(std::string_view bytes) {
   byte_reader in{bytes};
   if (in.little<std::uint8_t>() != format_version)
@@ -115,36 +159,9 @@ std::optional<std::vector<command_view>> decode_commands(std::string_view bytes)
   if (!in.ok() || count == 0 || count > limits::batch_commands_max || in.left() / command_head_bytes < count)
     return std::nullopt;
   std::vector<command_view> result(count);
-  for (auto& c : result) {
-    c.id.session = session_id{in.little<std::uint64_t>()};
-    c.id.number = sequence{in.little<std::uint64_t>()};
-    c.done_below = in.little<std::uint64_t>();
-    const auto how = in.little<std::uint8_t>();
-    const auto kind = how & ~(idempotent_flag | known_flag | timed_flag);
-    if (kind > static_cast<std::uint8_t>(command_kind::key_expiry))
+  for (auto& c : result)
+    if (!take_command(in, c))
       return std::nullopt;
-    c.kind = static_cast<command_kind>(kind);
-    const auto key_size = in.little<std::uint32_t>();
-    const auto body_size = in.little<std::uint32_t>();
-    if ((how & idempotent_flag) != 0) {
-      c.idempotency = in.take(in.little<std::uint16_t>());
-      if (c.idempotency.empty() || c.idempotency.size() > limits::idempotency_bytes_max)
-        return std::nullopt;
-    }
-    if ((how & known_flag) != 0) {
-      const auto who = take_principal(in);
-      if (!who)
-        return std::nullopt;
-      c.who = *who;
-    }
-    if ((how & timed_flag) != 0) {
-      c.time_ms = in.little<std::uint64_t>();
-      if (c.time_ms == 0)
-        return std::nullopt;
-    }
-    c.key = in.take(key_size);
-    c.body = in.take(body_size);
-  }
   if (!in.ok() || !in.at_end())
     return std::nullopt;
   return result;

@@ -113,6 +113,9 @@ bool inspect(Inspector& f, batch& x) {
 /// The number of commands that a batch's head states.
 [[nodiscard]] std::size_t count_commands(std::string_view bytes);
 
+/// Allocates nothing.
+[[nodiscard]] bool has_command_of_kind(std::string_view bytes, command_kind kind);
+
 /// The commands in a batch's bytes, pointing into them; nothing where the bytes are not a batch.
 [[nodiscard]] std::optional<std::vector<command_view>> decode_commands(std::string_view bytes);
 

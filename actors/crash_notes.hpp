@@ -7,6 +7,7 @@
 #include <atomic>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -33,13 +34,23 @@ struct noted_call {
   std::string actor = {};  ///< empty outside a handler
   std::string message = {};
   std::string key = {};
-  /// How often the process has died in it. A fatal signal counts as `crash_notes::crash_deaths`.
-  std::uint64_t deaths = 0;
+  std::uint32_t deaths = 0;    ///< of the process in it, for an unknown reason such as SIGKILL
+  std::uint32_t faults = 0;    ///< those for which it is to blame, such as a fatal signal inside it
   std::uint64_t key_hash = 0;  ///< of the whole key
+  bool is_in_probe = false;    ///< it is running in another process; see call_prober
 
+  [[nodiscard]] bool has_crashed() const;
   [[nodiscard]] bool is(const guarded_call& call) const;
-  /// Compares all but `deaths`.
+  /// Compares what identifies the call.
   [[nodiscard]] bool is(const noted_call& other) const;
+};
+
+/// A message type whose calls may crash this program. Without an actor, it stands for the requests of a custom state machine.
+struct suspect_type {
+  std::string actor;
+  std::string message;
+  bool is_query = false;
+  std::uint64_t crashes = 0;  ///< how often it has ended this node
 };
 
 struct slow_query {
@@ -53,9 +64,9 @@ struct slow_query {
 class crash_notes {
 public:
   using word = std::atomic<std::uint64_t>;
-  static constexpr std::size_t word_count = std::size_t{256} * 64;
+  static constexpr std::size_t word_count = std::size_t{320} * 64;
   /// A process can be killed in any call, but hardly twice in the same.
-  static constexpr std::uint64_t crash_deaths = 2;
+  static constexpr std::uint32_t crash_deaths = 2;
   static constexpr std::size_t message_bytes_max = 128;  ///< longer names and keys are cut
   static constexpr std::size_t key_bytes_max = 256;
   /// No younger query is shown or aborted. A query delays nothing else, so it may well take longer than a command.
@@ -70,23 +81,42 @@ public:
   [[nodiscard]] bool has_crash(group_id group, log_index index) const;
   /// Forgets the calls of the group's batches below `next`.
   void forget(group_id group, log_index next);
+  /// Forgets the queries, and their suspect types.
   void forget_queries();
+
+  /// How often calls of this type have ended the node; nothing if the type is not suspect. All messages of a workflow run the same
+  /// function, so one makes them all suspect.
+  [[nodiscard]] std::optional<std::uint64_t> crashes_of_type(const guarded_call& call, bool is_query) const;
+  [[nodiscard]] bool has_suspect_commands() const;
+  [[nodiscard]] std::vector<suspect_type> suspects() const;
+  /// For a command that has crashed elsewhere. At most 64 types are kept.
+  void add_suspect(std::string_view actor, std::string_view message);
+  void forget_suspect_commands() { forget_suspects(false); }
+
+  /// Whether this process has blamed a call for its coming end. Async-signal-safe.
+  [[nodiscard]] static bool has_new_crash() noexcept;
 
   /// The call of a batch that the group is executing. The fields may be mixed up unless it is a slow one.
   [[nodiscard]] std::optional<noted_call> running(group_id group) const;
-  /// Counts that call as crashed. Returns false if there is none.
+  /// Counts that call as crashed. Returns whether the node has to end for that: a probe is aborted instead.
   bool mark_running(group_id group);
 
   /// Adds to the time of all running queries. Counting it this way, a freeze of the process blames none.
   void age_queries(duration passed);
   [[nodiscard]] std::vector<slow_query> queries_older_than(duration age) const;
-  /// Counts these queries as crashed, and returns them.
+  /// Counts these queries as crashed, and returns those for which the node has to end.
   std::vector<slow_query> mark_queries_older_than(duration age);
+
+  enum class slot_use : std::uint8_t {
+    batch,
+    query,
+    untimed,  ///< like a query, but it may run for any time
+  };
 
   /// One thread's note, for one batch or query. It does nothing if `notes` is null or all slots are in use.
   class slot {
   public:
-    slot(crash_notes* notes, group_id group, log_index index, bool is_query) noexcept;
+    slot(crash_notes* notes, group_id group, log_index index, slot_use use) noexcept;
     ~slot();
     slot(const slot&) = delete;
     slot& operator=(const slot&) = delete;
@@ -95,6 +125,9 @@ public:
     void leave_machine() noexcept;
     void enter_handler(const guarded_call& call) noexcept;
     void leave_handler() noexcept;
+    /// Shows the call as running, although it cannot end this process. Any other `enter` or `leave` ends that.
+    void enter_probe(const guarded_call& call) noexcept;
+    [[nodiscard]] bool is_probe_aborted() const noexcept;
     /// Counts the current call as crashed, and keeps its note from now on. Async-signal-safe.
     void mark_crash() noexcept;
 
@@ -115,9 +148,14 @@ private:
 
   [[nodiscard]] word* running_slot(group_id group) const;
   [[nodiscard]] std::vector<word*> query_slots(duration age_min) const;
+  [[nodiscard]] std::span<word> used_suspects() const;
+  /// Finds or adds the note of this type. Returns null if all are in use.
+  [[nodiscard]] word* suspect_note(std::string_view actor, std::string_view message, bool is_query);
+  void forget_suspects(bool is_query);
 
   std::shared_ptr<word[]> memory_;
   std::vector<entry> entries_;  ///< constant after construction; forgetting clears an entry's first word
+  std::atomic<std::size_t> suspect_words_ = 0;  ///< the notes beyond these are vacant
 };
 
 }  // namespace quorate

@@ -40,12 +40,16 @@ private:
 
 execution_scope::execution_scope(kind what, std::string_view machine, const position& at) noexcept
     : kind_(what), machine_(machine), at_(at), outer_(innermost_scope) {
+  prepare_thread();
+  std::atomic_signal_fence(std::memory_order_release);
+  innermost_scope = this;
+}
+
+void execution_scope::prepare_thread() noexcept {
   if (auto* prepare = thread_preparation.load(std::memory_order_relaxed); prepare && !thread_is_prepared) {
     thread_is_prepared = true;
     prepare();
   }
-  std::atomic_signal_fence(std::memory_order_release);
-  innermost_scope = this;
 }
 
 execution_scope::~execution_scope() {

@@ -47,6 +47,8 @@ public:
 
   /// Makes each thread call `prepare` before its next scope, once.
   static void prepare_threads_with(void (*prepare)() noexcept) noexcept;
+  /// Calls it now, unless this thread has.
+  static void prepare_thread() noexcept;
 
 private:
   class writer;

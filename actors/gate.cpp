@@ -11,6 +11,7 @@ void gate::run(effects& out, effect_driver& driver) {
   std::vector<journal_op> ops;
   bool sync = false;
   bool soon = false;
+  bool awaits_writes = false;
   for (auto& e : out.list()) {
     if (auto* save = std::get_if<save_effect>(&e)) {
       sync = sync || !save->lazy;
@@ -19,6 +20,8 @@ void gate::run(effects& out, effect_driver& driver) {
       ops.push_back({prefix_ + save->key, std::move(save->value), std::move(save->batch), false});
     } else if (auto* erase = std::get_if<erase_effect>(&e)) {
       ops.push_back({prefix_ + erase->from, prefix_ + erase->to, std::nullopt, true});
+    } else if (const auto* send = std::get_if<send_effect>(&e)) {
+      awaits_writes = awaits_writes || send->after_write;
     }
   }
   const auto before = asked_;
@@ -32,7 +35,10 @@ void gate::run(effects& out, effect_driver& driver) {
       }
   if (!ops.empty())
     driver.write(std::move(ops), sync, asked_);
-  if (soon)
+  awaits_writes = awaits_writes && driver.await_writes();
+  if (awaits_writes)
+    ++writes_awaited_;
+  else if (soon)
     driver.write_collected();
   auto needed = before;
   for (auto& e : out.list()) {
@@ -40,7 +46,9 @@ void gate::run(effects& out, effect_driver& driver) {
       if (!save->lazy)
         needed = asked_;
     } else if (auto* send = std::get_if<send_effect>(&e)) {
-      if (send->now || (held_.empty() && needed <= durable_))
+      if (send->after_write && awaits_writes)
+        unwritten_.push_back({writes_awaited_, std::move(*send)});
+      else if (send->now || (held_.empty() && needed <= durable_))
         driver.send(std::move(*send));
       else
         held_.push_back({needed, std::move(*send)});
@@ -59,6 +67,15 @@ void gate::run(effects& out, effect_driver& driver) {
     }
   }
   out.clear();
+}
+
+void gate::written(effect_driver& driver) {
+  ENSURE(writes_done_ < writes_awaited_, "the journal reports writes that nobody awaits");
+  ++writes_done_;
+  auto next = unwritten_.begin();
+  for (; next != unwritten_.end() && next->ticket <= writes_done_; ++next)
+    driver.send(std::move(next->effect));
+  unwritten_.erase(unwritten_.begin(), next);
 }
 
 void gate::durable(std::uint64_t ticket, effect_driver& driver) {

@@ -18,6 +18,8 @@ public:
   virtual void write(std::vector<journal_op> ops, bool sync, std::uint64_t ticket) = 0;
   /// Hand over the writes without sync that the driver has been collecting.
   virtual void write_collected() {}
+  /// The same, and then call `gate::written` once all writes so far are done. Returns false if they are done already.
+  [[nodiscard]] virtual bool await_writes() { return false; }
   virtual void send(send_effect&& effect) = 0;
   virtual void set_timer(const timer_effect& effect) = 0;
   virtual void cancel_timer(const cancel_effect& effect) = 0;
@@ -41,6 +43,8 @@ public:
   void run(effects& out, effect_driver& driver);
   /// The write with this ticket, and all before it, are durable.
   void durable(std::uint64_t ticket, effect_driver& driver);
+  /// Answers the oldest open `await_writes`.
+  void written(effect_driver& driver);
   /// Sends that wait.
   [[nodiscard]] std::size_t held() const { return held_.size(); }
 
@@ -54,6 +58,9 @@ private:
   std::uint64_t asked_ = 0;    ///< the newest synced write that was asked for
   std::uint64_t durable_ = 0;  ///< the newest one that is done
   std::deque<waiting> held_;
+  std::uint64_t writes_awaited_ = 0;
+  std::uint64_t writes_done_ = 0;
+  std::vector<waiting> unwritten_;                         ///< by the number of their `await_writes`
   std::deque<std::pair<std::uint64_t, batch_id>> saving_;  ///< by ticket: for `effect_driver::mark` alone
 };
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "actors/handler_guard.hpp"
 
+#include "actors/execution_scope.hpp"
 #include "actors/wording.hpp"
 
 namespace quorate {
@@ -12,8 +13,11 @@ namespace {
 
 }  // namespace
 
-handler_guard::handler_guard(crash_notes* notes, group_id group, log_index index, bool is_query) noexcept
-    : slot_(notes, group, index, is_query), outer_(innermost_guard) {
+handler_guard::handler_guard(crash_notes* notes, group_id group, log_index index,
+                             crash_notes::slot_use use) noexcept
+    : slot_(notes, group, index, use), outer_(innermost_guard) {
+  if (notes != nullptr)
+    execution_scope::prepare_thread();
   std::atomic_signal_fence(std::memory_order_release);
   innermost_guard = this;
 }
@@ -35,7 +39,8 @@ void handler_guard::leave(const guarded_call& /*call*/, std::uint64_t /*digest*/
   slot_.leave_handler();
 }
 
-std::optional<std::string> handler_guard::enter_machine(std::span<const command_view> /*commands*/) {
+std::optional<std::string> handler_guard::enter_machine(std::span<const command_view> /*commands*/,
+                                                        const machine_state& /*state*/) {
   return std::nullopt;
 }
 

@@ -5,7 +5,11 @@
 #include "actors/command.hpp"
 #include "actors/crash_notes.hpp"
 
+#include <functional>
+
 namespace quorate {
+
+class machine_state;
 
 /// While it lives, the constructing thread's calls of user code are noted, and those that have crashed before are refused.
 /// Guards nest.
@@ -20,8 +24,15 @@ public:
   /// Counts the call that this thread is in, if any, as crashed. Async-signal-safe.
   static void mark_crash() noexcept;
 
-  /// Before an actor's handler. Returns the error if it must not be called; otherwise `leave` follows.
-  [[nodiscard]] virtual std::optional<std::string> enter(const guarded_call& call) = 0;
+  /// Returns a command for the whole state machine that makes only one call. `body` is the place for its bytes.
+  using lone_command = std::function<command_view(std::string& body)>;
+
+  /// Before an actor's handler. Returns the error if it must not be called; otherwise `leave` follows. `alone` is needed for the
+  /// calls of a batch.
+  [[nodiscard]] virtual std::optional<std::string> enter(const guarded_call& call,
+                                                         const lone_command& alone) = 0;
+  /// Whether this thread executes a probe_request.
+  [[nodiscard]] virtual bool is_probe() const { return false; }
   /// `digest` covers the call's writes and its response.
   virtual void leave(const guarded_call& call, std::uint64_t digest);
   /// Within the handler of a workflow: if not null, the run stops with this reason instead of being replayed.
@@ -29,7 +40,8 @@ public:
 
   /// Before state_machine::apply. Returns the error if it must not be called for these commands together; otherwise
   /// `leave_machine` follows.
-  [[nodiscard]] virtual std::optional<std::string> enter_machine(std::span<const command_view> commands);
+  [[nodiscard]] virtual std::optional<std::string> enter_machine(std::span<const command_view> commands,
+                                                                 const machine_state& state);
   void leave_machine() noexcept { slot_.leave_machine(); }
   /// Whether the results have to be counted with `take_bytes`.
   [[nodiscard]] virtual bool limits_bytes() const { return false; }
@@ -38,7 +50,7 @@ public:
 
 protected:
   /// `notes` may be null.
-  handler_guard(crash_notes* notes, group_id group, log_index index, bool is_query) noexcept;
+  handler_guard(crash_notes* notes, group_id group, log_index index, crash_notes::slot_use use) noexcept;
 
   [[nodiscard]] crash_notes::slot& slot() noexcept { return slot_; }
 

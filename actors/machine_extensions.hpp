@@ -42,6 +42,9 @@ public:
   /// Whether the machine consists of Quorate's own code only, which a change of the program does not affect.
   [[nodiscard]] virtual bool is_built_in() const { return false; }
 
+  /// Whether the command's result may depend on user code.
+  [[nodiscard]] virtual bool calls_user_code(const command_view& /*command*/) const { return !is_built_in(); }
+
   /// Whether the command is certain to touch only a few rows, and runs no user code. A few such commands are executed on
   /// the event loop, which saves two thread switches. Results must not depend on this.
   [[nodiscard]] virtual bool is_quick(const command_view& /*command*/) const { return false; }

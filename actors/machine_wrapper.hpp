@@ -73,6 +73,9 @@ public:
     return extensions_.without_trace(command, level);
   }
   [[nodiscard]] bool is_built_in() const override { return extensions_.is_built_in(); }
+  [[nodiscard]] bool calls_user_code(const command_view& command) const override {
+    return extensions_.calls_user_code(command);
+  }
   [[nodiscard]] bool is_quick(const command_view& command) const override {
     return extensions_.is_quick(command);
   }

@@ -39,8 +39,9 @@ struct erase_effect {
 struct send_effect {
   std::vector<node_id> to;
   box message;
-  bool now = false;  ///< does not wait for earlier saves
-  aim at = {};       ///< which group's and epoch's role; by default the sender's own
+  bool now = false;          ///< does not wait for earlier saves
+  aim at = {};               ///< which group's and epoch's role; by default the sender's own
+  bool after_write = false;  ///< see effects::send_box_once_written
 };
 
 struct timer_effect {
@@ -197,6 +198,10 @@ public:
 
   void send_box(std::vector<node_id> to, box message, bool now, const aim& at = {}) {
     list_.emplace_back(send_effect{std::move(to), std::move(message), now, at});
+  }
+  /// Sends once all earlier saves, also the lazy ones, would survive the death of the process. That needs no sync.
+  void send_box_once_written(std::vector<node_id> to, box message) {
+    list_.emplace_back(send_effect{std::move(to), std::move(message), true, {}, true});
   }
 
 protected:

@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// After how many crashing keys a message type is suspended in a whole group.
+// After how many crashes a message type is suspended as a whole.
 #pragma once
 
 #include <cstddef>
 
 namespace quorate {
 
-/// With this many suspended keys, clients can no longer send the message type to any key.
+/// Once a message type has ended a node this often, clients can no longer send it to any key. A node with probes gets there only if
+/// calls pass their probe and crash all the same. Below feature level 10, a group's suspended keys are counted instead.
 inline constexpr std::size_t suspended_keys_for_clients = 3;
-/// With this many, its timers and messages fail too. Until then, each further key may restart the nodes once more.
+/// With this many, its timers and messages fail too.
 inline constexpr std::size_t suspended_keys_for_all = 10;
 
 }  // namespace quorate

@@ -247,6 +247,9 @@ foreach(unit IN LISTS quorate_units)
   add_dependencies(${unit} quorate_generated)
 endforeach()
 
+# Not every compiler adds one. Without it, a node reads all its code at each start to identify its program.
+target_link_options(quorate_actors INTERFACE $<INSTALL_INTERFACE:LINKER:--build-id>)
+
 # Everything that a node is run with.
 quorate_library(runtime LINK ${quorate_parts_of_runtime})
 

@@ -97,8 +97,7 @@ struct undelivered {
   /// crash, or a message that the target could not decode or run.
   [[nodiscard]] bool rejected() const {
     return reason != failure_texts::thrown && !reason.ends_with(failure_texts::malformed) &&
-           !reason.ends_with(failure_texts::suspended) &&
-           reason.find(failure_texts::misplaced) == std::string::npos;
+           !failure_texts::is_of_crash(reason) && reason.find(failure_texts::misplaced) == std::string::npos;
   }
 };
 

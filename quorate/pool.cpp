@@ -47,9 +47,14 @@ public:
     if (const auto call = state_->current_call();
         call == 0 || state_->calls.begin(call, state_->shared->now())) {
       // The handler may replace this behavior, which CAF then keeps until the message is done.
-      state_->guarded_call = call;
+      state_->handled_call = call;
+      const auto& pool = *state_->shared;
+      const auto open = pool.crashes ? state_->calls.find(call) : std::nullopt;
+      query_guard guard{open ? pool.crashes.get() : nullptr, 0, crash_notes::slot_use::untimed};
+      if (open)  // the supervisor has checked it
+        static_cast<void>(guard.enter({pool.pool, open->message, state_->key, open->guard_id, false}, {}));
       const auto is_handled = inner_(respond, content);
-      state_->guarded_call = 0;
+      state_->handled_call = 0;
       return is_handled;
     }
     caf::error skipped{caf::sec::request_timeout};

@@ -19,6 +19,7 @@
 #include "quorate/cluster_access.hpp"
 #include "quorate/errors.hpp"
 #include "runtime/framework/pools/instances/pool_definition.hpp"
+#include "runtime/framework/replicated/query_guard.hpp"
 
 #include <caf/actor_system.hpp>
 #include <caf/detail/type_traits.hpp>
@@ -196,6 +197,8 @@ pool_definition define_pool(std::string name, Function function, pool_options op
     const auto start = [shared, state](typename types::pointer self) {
       if (!prepare_instance(*self, *state))
         return types::behavior::make_empty_behavior();
+      query_guard guard{state->shared->crashes.get(), 0, crash_notes::slot_use::untimed};
+      static_cast<void>(guard.enter(state->activation(), {}));  // the supervisor has checked it
       auto behavior = call_instance_function(*shared, self, instance_context{state});
       guard_calls(behavior.unbox(), state);
       state->on_started();

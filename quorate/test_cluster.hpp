@@ -37,6 +37,8 @@ struct test_options {
   /// Replicas that differ repair themselves, as those of real nodes do, and `handler_faults` names the cause. By default the
   /// test fails instead.
   bool repairs_replicas = false;
+  /// After `crash_in_handler`, calls of that type are tried in a probe first, as under `run_process`. An `embedded_node` has none.
+  bool has_probes = true;
 };
 
 /// A call that the cluster has suspended after a crash, or whose results have differed between replicas.

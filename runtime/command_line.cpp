@@ -74,7 +74,7 @@ constexpr const char* help_footer = R"(Config file keys (* required):
   cluster.replace_empty               true: accept a member's new, empty disk automatically
   cluster.program-id                  replaces the build ID, for builds that compute the same results
   cluster.program-settings            extends the ID, for settings that change results
-  cluster.confirm-results             true: a majority confirms every result of a handler
+  cluster.confirm-results             true: a majority votes on each result; false: none waits for one
   cluster.timeouts.replace-empty      silence of the old disk before that; default 30s
   cluster.timeouts.request            timeout for requests that do not set one; default 5s
   cluster.timeouts.heartbeat          heartbeat interval; default 100ms

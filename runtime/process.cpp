@@ -18,9 +18,12 @@
 #include "runtime/machines/plain_map.hpp"
 #include "runtime/node/setup/pools_of_spec.hpp"
 #include "runtime/ports/http/pages/pages.hpp"
+#include "runtime/probes/probe_helper.hpp"
+#include "runtime/probes/process_prober.hpp"
 #include "runtime/recovery/access_recovery.hpp"
 #include "runtime/recovery/offline.hpp"
 #include "runtime/server/actor_keyspaces.hpp"
+#include "runtime/server/build_id.hpp"
 #include "runtime/server/file_budget.hpp"
 #include "runtime/server/generated_certificates.hpp"
 #include "runtime/server/node_monitor.hpp"
@@ -213,6 +216,7 @@ status start_node(running_node& node, const std::string& data_dir, start_report&
   const job_thread::job stop_watch{timers, stop_polled_every, [&report](const std::stop_token&) -> duration {
                                      if (!is_stop_pending())
                                        return stop_polled_every;
+                                     on_handler_crash(nullptr);
                                      report.stopping();
                                      end_stop_in_time();
                                      return no_further_round;
@@ -242,8 +246,10 @@ std::optional<int> run_once(const running_node_setup& setup) {
   const auto signal = await_stop(node, report, ready_by);
   const auto again = signal == SIGUSR2;
   // systemd kills a service that keeps running after STOPPING=1.
-  if (!again)
+  if (!again) {
+    on_handler_crash(nullptr);
     report.stopping();
+  }
   stopping = true;
   node.announce_stop();
   // Whoever sends clients here has to notice first.
@@ -305,22 +311,25 @@ status read_forced_epoch(const options& opts, running_node_setup& setup) {
 int run(const options& opts, const cluster_spec& spec,
         const std::shared_ptr<const etcd_mode::settings>& etcd) {
   prepare_self_restart();
+  on_handler_crash(restart_after_crash);
   if (const auto failed = start_logging(spec.find(opts.node)->name, opts.level, opts.log))
     return fail(*failed);
   capture_library_output();
+  if (crash_restarts() > 0 && self_restarts() == 0)
+    log(severity::warning, "node", "the process has restarted itself after a crash of user code");
   for (const auto& warning : spec.warnings)
     log(severity::warning, "node", warning);
   // An unprivileged node may run on another user's data, for example through the group of a volume.
   static_cast<void>(create_files_as_owner_of(opts.data_dir));
-  // A process that has restarted itself has found damage, and still has --restore on its command line.
-  const auto restarted = self_restarts() > 0;
+  // A process that has restarted itself still has --restore on its command line.
+  const auto has_found_damage = self_restarts() > 0;
   running_node_setup setup{.spec = spec,
                            .node = opts.node,
                            .data_dir = opts.data_dir,
                            .join = opts.join,
                            .restore = opts.restore,
-                           .restore_if_empty = restarted,
-                           .verify_state = restarted,
+                           .restore_if_empty = has_found_damage || crash_restarts() > 0,
+                           .verify_state = has_found_damage,
                            .files_max = raise_file_limit(),
                            .etcd = etcd,
                            .restore_if_all_empty = opts.restore_if_empty,
@@ -328,7 +337,9 @@ int run(const options& opts, const cluster_spec& spec,
                            .restore_paused = opts.restore_paused,
                            .restore_without_keyspaces = opts.restore_without_keyspaces,
                            .pools = process_pools(),
-                           .join_token_file = opts.join_token_file};
+                           .join_token_file = opts.join_token_file,
+                           .probes = make_process_prober(build_id()),
+                           .crash_restarts = crash_restarts()};
   if (const auto failed = read_forced_epoch(opts, setup))
     return fail(*failed);
   for (;;) {
@@ -498,10 +509,20 @@ status add(program_parts&& own) {
   return std::nullopt;
 }
 
+[[noreturn]] void serve_probes() {
+  auto all = actors_of_program();
+  for (const auto& pool : *process_pools())
+    all.push_back(pool.messages);
+  silence_protobuf_log();
+  run_probe_helper(build_id(), all);
+}
+
 }  // namespace
 
 int run_process(int argc, const char* const* argv, program_parts own) {
   const auto wrong = add(std::move(own));
+  if (!wrong && is_probe_helper())
+    serve_probes();
   const auto code = wrong ? fail(*wrong) : run_command(argc, argv);
   flush_logging(log_written_within);
   expect_exit();

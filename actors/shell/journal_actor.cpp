@@ -24,8 +24,8 @@ struct writer {
       else
         std::move(msg.ops.begin(), msg.ops.end(), std::back_inserter(ops_));
       sync_ = sync_ || msg.sync;
-      if (msg.sync && msg.role)
-        waiting_.emplace_back(std::move(msg.role), msg.ticket);
+      if ((msg.sync || msg.is_awaited) && msg.role)
+        waiting_.emplace_back(std::move(msg.role), journal_done{msg.ticket, msg.sync});
       // Whatever waits in the mailbox shares the sync: that is the group commit.
       if (self_->mailbox().empty() || ops_.size() >= ops_per_commit)
         commit();
@@ -34,7 +34,8 @@ struct writer {
 
   void commit() {
     setup_.committing(false, self_->mailbox().empty());
-    if (const auto failed = setup_.target->commit(std::move(ops_), sync_)) {
+    if (const auto failed =
+            ops_.empty() && !sync_ ? status{} : setup_.target->commit(std::move(ops_), sync_)) {
       setup_.fatal("the journal cannot be written: " + failed->message);
       self_->quit(caf::sec::runtime_error);
       return;
@@ -42,9 +43,8 @@ struct writer {
     setup_.committing(true, self_->mailbox().empty());
     ops_.clear();
     sync_ = false;
-    for (const auto& [role, ticket] : waiting_)
-      role->enqueue(self_->ctrl(), caf::make_message_id(), caf::make_message(journal_done{ticket}),
-                    self_->context());
+    for (const auto& [role, done] : waiting_)
+      role->enqueue(self_->ctrl(), caf::make_message_id(), caf::make_message(done), self_->context());
     waiting_.clear();
   }
 
@@ -52,7 +52,7 @@ private:
   journal_actor::pointer self_;
   journal_actor_setup setup_;
   std::vector<journal_op> ops_;
-  std::vector<std::pair<caf::strong_actor_ptr, std::uint64_t>> waiting_;
+  std::vector<std::pair<caf::strong_actor_ptr, journal_done>> waiting_;
   bool sync_ = false;
 };
 

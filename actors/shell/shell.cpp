@@ -131,7 +131,10 @@ void shell_core::after() {
 }
 
 void shell_core::durable(const journal_done& done) {
-  gate_.durable(done.ticket, *this);
+  if (done.is_synced)
+    gate_.durable(done.ticket, *this);
+  else
+    gate_.written(*this);
 }
 
 void shell_core::write(std::vector<journal_op> ops, bool sync, std::uint64_t ticket) {
@@ -156,7 +159,12 @@ void shell_core::write_collected() {
     hand_over({}, false, 0);
 }
 
-void shell_core::hand_over(std::vector<journal_op> ops, bool sync, std::uint64_t ticket) {
+bool shell_core::await_writes() {
+  hand_over({}, false, 0, true);
+  return true;
+}
+
+void shell_core::hand_over(std::vector<journal_op> ops, bool sync, std::uint64_t ticket, bool is_awaited) {
   if (!lazy_.empty()) {
     lazy_.insert(lazy_.end(), std::make_move_iterator(ops.begin()), std::make_move_iterator(ops.end()));
     ops = std::exchange(lazy_, {});
@@ -164,8 +172,8 @@ void shell_core::hand_over(std::vector<journal_op> ops, bool sync, std::uint64_t
   lazy_bytes_ = 0;
   lazy_until_.reset();
   enqueue(self_, caf::actor_cast<caf::strong_actor_ptr>(environment_->journal),
-          caf::make_message(
-              journal_write{std::move(ops), sync, ticket, caf::actor_cast<caf::strong_actor_ptr>(self_)}));
+          caf::make_message(journal_write{std::move(ops), sync, ticket,
+                                          caf::actor_cast<caf::strong_actor_ptr>(self_), is_awaited}));
 }
 
 void shell_core::send(send_effect&& effect) {

@@ -155,6 +155,7 @@ public:
 
   void write(std::vector<journal_op> ops, bool sync, std::uint64_t ticket) override;
   void write_collected() override;
+  [[nodiscard]] bool await_writes() override;
   void send(send_effect&& effect) override;
   void set_timer(const timer_effect& effect) override;
   void cancel_timer(const cancel_effect& effect) override;
@@ -184,7 +185,7 @@ private:
   /// The group's time: of the role and its timers.
   [[nodiscard]] time_point role_now() const { return clock_ ? clock_->now() : now(); }
   void wake_up();
-  void hand_over(std::vector<journal_op> ops, bool sync, std::uint64_t ticket);
+  void hand_over(std::vector<journal_op> ops, bool sync, std::uint64_t ticket, bool is_awaited = false);
 
   caf::scheduled_actor* self_;
   std::unique_ptr<any_role> role_;

@@ -33,11 +33,13 @@ struct journal_write {
   bool sync = false;
   std::uint64_t ticket = 0;
   caf::strong_actor_ptr role;
+  bool is_awaited = false;  ///< tell the role, even without `sync`
 };
 
 /// journal -> role: the write with this ticket, and all before it, are durable.
 struct journal_done {
   std::uint64_t ticket = 0;
+  bool is_synced = true;  ///< otherwise it only answers an awaited write
 };
 
 /// Whoever spawned a role -> role: all your neighbours have an address now. Sent again when its group wakes.

@@ -115,7 +115,7 @@ int run_program_status(const invocation& args) {
   if (!args.as_json())
     for (const auto& one : faults)
       print("\n" + escaped(one.message) + "\n  remedy: " + escaped(one.remedy) + "\n");
-  return done;
+  return std::ranges::contains(faults, program_checks::release, &finding::check) ? failed : done;
 }
 
 int run_program_abort(const invocation& args) {
@@ -151,8 +151,8 @@ void add_program_commands(command& root) {
                "quorate program status");
   program.add("status", "Show each node's program, and the faults of handlers", "quorate program status", {},
               run_program_status);
-  program.add("abort", "Refuse the calls that hang; the nodes that run them end, and must be started again",
-              "quorate program abort", {}, run_program_abort);
+  program.add("abort", "Refuse the calls that hang; the nodes that run them restart", "quorate program abort",
+              {}, run_program_abort);
   program.add(
       "force",
       "Refuse a crashing command without a missing member; a result that only it has acknowledged may change",

@@ -24,6 +24,17 @@ std::string program_group_text(const nlohmann::json& group) {
   return keyspace.empty() ? "group 0" : "shard " + text_of(group, "shard") + " of the keyspace " + keyspace;
 }
 
+/// Below it, a group suspends a message type by the number of its suspended keys.
+constexpr unsigned first_level_with_scopes = 10;
+
+std::string consequence_of(const std::string& scope) {
+  return scope == "none"
+             ? "; calls of this type now run in a probe first, and those that crash there are refused"
+         : scope == "clients" ? ", and is suspended for all keys, except in timers and actors' messages"
+         : scope == "all"     ? ", and is suspended for all keys"
+                              : ", and is suspended";
+}
+
 class program_diagnosis {
 public:
   explicit program_diagnosis(std::chrono::seconds hang_min) : hang_min_(hang_min) {}
@@ -38,8 +49,10 @@ public:
     }
     for (const auto& query : list_of(node.programs, "queries"))
       add(program_checks::suspension, node.name(), {},
-          handler_call_text(query) + " is a query that has crashed " + node.name() +
-              ", and is suspended there",
+          handler_call_text(query) + " has crashed " + node.name() + " outside a command" +
+              (node.programs.value("has_probes", false) && !text_of(query, "actor").empty()
+                   ? ""
+                   : ", and is suspended there"),
           after_fix);
     for (const auto& query : list_of(node.programs, "slow_queries"))
       add(program_checks::hang, node.name(), {},
@@ -66,8 +79,7 @@ public:
 private:
   static constexpr std::string_view after_fix =
       "Roll out a program with the fix. To try again without one, run quorate program resume.";
-  static constexpr std::string_view if_it_hangs =
-      "If it hangs, run quorate program abort, and start the nodes that end.";
+  static constexpr std::string_view if_it_hangs = "If it hangs, run quorate program abort.";
 
   void check_faults(const nlohmann::json& group) {
     const auto where = program_group_text(group);
@@ -76,9 +88,10 @@ private:
     for (const auto& call : list_of(group, "suspensions"))
       add(program_checks::suspension, "", group,
           handler_call_text(call) + " has crashed or hung in " + where + at_index(call) +
-              ", and is suspended",
+              consequence_of(text_of(call, "scope")),
           after_fix);
-    check_suspended_types(group);
+    if (group.value("level", 0U) < first_level_with_scopes)
+      check_suspended_types(group);
     for (const auto& call : list_of(group, "crashes"))
       add(program_checks::crash, text_of(call, "node"), group,
           handler_call_text(call) + " has crashed or hung only on " + text_of(call, "node") + ", in " +
@@ -94,10 +107,13 @@ private:
           "fault instead, run quorate program resume.");
     if (group.value("undecided", false))
       add(program_checks::undecided, "", group,
-          "the replicas of " + where + " differ, and no majority agrees, so its messages and events wait",
+          "the replicas of " + where + " differ, and no majority agrees, so its results wait",
           "Start the missing members. If they are gone, keep the state of one of these with quorate program "
           "winner NODE: " +
-              joined(group, "possible_winners") + ". What only the others have acknowledged is lost.");
+              joined(group, "possible_winners") + "." +
+              (group.value("shows_only_confirmed", false)
+                   ? ""
+                   : " What only the others have acknowledged is lost."));
   }
 
   void check_suspended_types(const nlohmann::json& group) {
@@ -121,6 +137,10 @@ private:
           handler_call_text(*call) + " has been running on " + node.name() + " for " +
               span_text(call->value("running_s", std::uint64_t{0})) + ", and " + where + " waits for it",
           if_it_hangs);
+    if (const auto call = group.find("failed_sample"); call != group.end())
+      add(program_checks::release, node.name(), group,
+          handler_call_text(*call) + " crashes the program of " + node.name() + ", but not that of " + where,
+          "Roll this node back, and give this program to no other.");
     if (const auto missing = joined(group, "waits_for"); !missing.empty())
       add(program_checks::missing_voter, "", group,
           where + " waits for " + missing + ", which may have executed a command that the others cannot",

@@ -14,6 +14,7 @@ inline constexpr std::string_view suspension = "suspension";
 inline constexpr std::string_view crash = "member_crash";
 inline constexpr std::string_view dispute = "dispute";
 inline constexpr std::string_view undecided = "undecided_dispute";
+inline constexpr std::string_view release = "crashing_release";
 inline constexpr std::string_view hang = "hanging_handler";
 inline constexpr std::string_view missing_voter = "unconfirmed_result";
 

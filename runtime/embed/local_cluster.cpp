@@ -4,6 +4,7 @@
 #include "actors/ensure.hpp"
 #include "actors/limits.hpp"
 #include "runtime/embed/local_node.hpp"
+#include "runtime/embed/local_prober.hpp"
 #include "runtime/framework/pools/instances/pool_host.hpp"
 #include "runtime/messages/shell/register_messages.hpp"
 #include "runtime/node/setup/node_of_spec.hpp"
@@ -152,6 +153,7 @@ void local_cluster::start(site& s) {
     if (!s.crash_memory)
       s.crash_memory.reset(new crash_notes::word[crash_notes::word_count]);
     h.node.program.crashes = std::make_shared<crash_notes>(s.crash_memory, h.node.program.id);
+    h.node.program.probes = options_.has_probes ? make_local_prober(h.node) : nullptr;
   }
   h.node.timings = options_.timings;
   h.node.log = options_.log;

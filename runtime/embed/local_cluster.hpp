@@ -65,6 +65,7 @@ struct local_options {
   std::shared_ptr<const std::vector<pool_definition>> pools = {};
   std::string pool_keyspace = {};  ///< the handle_options::keyspace of their instances
   std::uint64_t program = 0;       ///< see program_settings::id
+  bool has_probes = false;         ///< see make_local_prober
 };
 
 /// n nodes, each with its own actors, journal and store in memory, connected directly. The same roles, shells

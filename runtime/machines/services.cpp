@@ -444,6 +444,11 @@ bool services::is_built_in() const {
   return std::ranges::all_of(machines_, [](const auto& one) { return of(*one.second).is_built_in(); });
 }
 
+bool services::calls_user_code(const command_view& command) const {
+  const auto to = addressed(command);
+  return to.hooks != nullptr && to.extensions->calls_user_code(to.own);
+}
+
 bool services::is_quick(const command_view& command) const {
   const auto to = addressed(command);
   return to.hooks == nullptr || to.extensions->is_quick(to.own);

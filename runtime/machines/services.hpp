@@ -61,6 +61,7 @@ public:
   void prune(machine_state& state) const override;
 
   [[nodiscard]] bool is_built_in() const override;
+  [[nodiscard]] bool calls_user_code(const command_view& command) const override;
   [[nodiscard]] bool is_quick(const command_view& command) const override;
   [[nodiscard]] std::optional<std::string> user_query_type(std::string_view request) const override;
   [[nodiscard]] bool may_interrupt_query(std::string_view request) const override;

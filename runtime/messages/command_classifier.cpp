@@ -12,6 +12,8 @@ namespace {
 constexpr char revoke_tag = 6 << 3 | 2;
 constexpr char keep_alive_tag = 7 << 3 | 2;
 
+}  // namespace
+
 bool is_freeing(const state_machine* machine, const command_view& c) {
   try {
     return machine != nullptr && machine->frees_space(c);
@@ -20,8 +22,6 @@ bool is_freeing(const state_machine* machine, const command_view& c) {
     return false;
   }
 }
-
-}  // namespace
 
 bool is_exempt_from_overload(const state_machine* machine, const command_view& c) {
   if (c.kind != command_kind::machine)

@@ -13,6 +13,9 @@ class admission_hooks;
 /// renew or revoke a lease. `machine` may be null.
 [[nodiscard]] bool is_exempt_from_overload(const state_machine* machine, const command_view& c);
 
+/// Returns state_machine::frees_space, or false if that throws. `machine` may be null.
+[[nodiscard]] bool is_freeing(const state_machine* machine, const command_view& c);
+
 /// The kind of command that a write becomes.
 [[nodiscard]] command_kind command_kind_of(const client_request& request);
 

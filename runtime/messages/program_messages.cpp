@@ -17,6 +17,12 @@ bool agrees_on_results(const wire::ProgramState& programs) {
          std::ranges::any_of(programs.announcements(), &wire::ProgramAnnouncement::confirms);
 }
 
+bool shows_only_confirmed(const wire::ProgramState* programs, std::uint32_t level) {
+  return level >= confirmation_level &&
+         (programs == nullptr || programs->announcements().empty() ||
+          !std::ranges::all_of(programs->announcements(), &wire::ProgramAnnouncement::shows_unconfirmed));
+}
+
 bool lists_faults(const wire::ProgramState& programs) {
   return !programs.suspensions().empty() || !programs.disputes().empty() || !programs.crashes().empty();
 }

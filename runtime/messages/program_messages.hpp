@@ -20,6 +20,11 @@ using shared_programs = std::shared_ptr<const wire::ProgramState>;
 /// differ, while a dispute is listed, and if a member asks for it.
 [[nodiscard]] bool agrees_on_results(const wire::ProgramState& programs);
 [[nodiscard]] bool programs_differ(const wire::ProgramState& programs);
+/// From this feature level on, results wait for a confirmation, and suspensions have a scope.
+inline constexpr std::uint32_t confirmation_level = 10;
+/// Whether responses and linearizable reads wait until a majority has the same state, which holds unless all members have opted
+/// out. A majority may then refuse a call. `programs` may be null.
+[[nodiscard]] bool shows_only_confirmed(const wire::ProgramState* programs, std::uint32_t level);
 /// Whether there is anything for an administrator to resume.
 [[nodiscard]] bool lists_faults(const wire::ProgramState& programs);
 
@@ -32,6 +37,8 @@ struct program_status {
   std::chrono::seconds slow_for{};
   /// Set while the members' states differ, and it is unknown which one holds: the members that an administrator can name.
   std::optional<std::vector<node_id>> winners = {};
+  /// A call that has crashed a probe of this node's program, although the group's program has executed it.
+  std::optional<wire::HandlerCall> failed_sample = {};
 };
 
 /// Any thread -> replica: an administrator's request. It bypasses the log, which may be stuck. There is no response.

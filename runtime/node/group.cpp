@@ -168,7 +168,11 @@ void group::start(node_identity& who) {
   r.users = node_.users;
   r.rules_changed = node_.rules_changed;
   r.account = node_.account;
-  r.program = node_.program;
+  auto program = node_.program;
+  program.machine = {node_.machine};
+  if (const auto* row = setup_.shard ? &*setup_.shard->row : nullptr)
+    program.machine = {row->machine(), keyspace_of_machine(*row), row->shard(), row->shards()};
+  r.program = program;
   r.may_follow_plan = node_.shards.may_follow_plan;
   r.threads = node_.execution_of ? node_.execution_of(setup_.id) : nullptr;
   r.announces_cluster = node_.shard_host != nullptr;
@@ -196,7 +200,7 @@ void group::start(node_identity& who) {
   runner_.run(std::move(log), who.of(at));
   runner_.run(std::make_unique<role_host<reader>>(machine, node_.answers, users, setup_.shard.has_value(),
                                                   node_.offload_of ? node_.offload_of(setup_.id) : nullptr,
-                                                  node_.readers, node_.program.crashes),
+                                                  node_.readers, std::move(program)),
               who.of(lasting_role(role_kind::reader, setup_.id)));
   runner_.run(std::make_unique<role_host<feed>>(node_.self, std::string{machine->name()}, machine->events(),
                                                 memory(), users, machine),

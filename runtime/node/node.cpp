@@ -7,6 +7,7 @@
 #include "runtime/members/founding.hpp"
 #include "runtime/members/member_features.hpp"
 #include "runtime/members/membership.hpp"
+#include "runtime/node/guarded_admission.hpp"
 #include "runtime/node/shard_replay_trial.hpp"
 
 #include <utility>
@@ -55,8 +56,10 @@ void node::start() {
   f.disk = setup_.disk;
   f.exits_on_other_snapshot = setup_.exits_on_other_snapshot;
   f.hello_every = setup_.timings.hello_every;
-  run(std::make_unique<role_host<edge>>(setup_.self, setup_.boot, setup_.clients, setup_.sessions.window,
-                                        setup_.account, setup_.make_machine, setup_.shard_host != nullptr));
+  run(std::make_unique<role_host<edge>>(
+      setup_.self, setup_.boot, setup_.clients, setup_.sessions.window, setup_.account,
+      with_guarded_admission(setup_.make_machine, setup_.machine, setup_.program),
+      setup_.shard_host != nullptr));
   run(std::make_unique<role_host<founding>>(std::move(f)));
 }
 

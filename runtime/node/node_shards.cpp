@@ -4,6 +4,7 @@
 #include "runtime/framework/pools/pool_router.hpp"
 #include "runtime/framework/pools/pool_service.hpp"
 #include "runtime/node/group_replay.hpp"
+#include "runtime/node/guarded_admission.hpp"
 #include "runtime/node/node.hpp"
 #include "runtime/placement/planner.hpp"
 #include "runtime/placement/reconciler.hpp"
@@ -17,7 +18,10 @@ namespace quorate {
 
 void node::run_shard_roles() {
   run(std::make_unique<role_host<shard_service>>(shard_service_setup{setup_.self, setup_.boot}));
-  run(std::make_unique<role_host<router>>(router_setup{setup_.self, setup_.boot, setup_.shards,
+  auto admitting = setup_.shards;
+  for (auto& [name, make] : admitting.machines)
+    make = with_guarded_admission(std::move(make), name, setup_.program);
+  run(std::make_unique<role_host<router>>(router_setup{setup_.self, setup_.boot, std::move(admitting),
                                                        setup_.clients, setup_.sessions.window, setup_.account,
                                                        setup_.answers, setup_.pools != nullptr}));
   run(std::make_unique<role_host<planner>>(planner_setup_of(setup_)));

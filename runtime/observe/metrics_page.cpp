@@ -406,10 +406,12 @@ void put_actor_backlog(page_writer& out, const actor_figures& figures) {
 }
 
 void put_programs(page_writer& out, const program_figures& figures) {
-  if (figures.groups.empty())
+  if (figures.groups.empty() && figures.suspects.empty())
     return;
   std::map<std::string_view, double> gauges{
-      {"handler_suspensions", static_cast<double>(figures.suspensions())}};
+      {"handler_suspensions", static_cast<double>(figures.suspensions())},
+      {"handler_restarts_total", static_cast<double>(figures.restarts)},
+      {"handler_probe_crashes_total", static_cast<double>(figures.probe_crashes)}};
   const auto raise = [](double& gauge, std::chrono::seconds time) {
     gauge = std::max(gauge, static_cast<double>(time.count()));
   };

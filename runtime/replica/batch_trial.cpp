@@ -6,7 +6,7 @@
 namespace quorate {
 
 void batch_trial::prepare(const executor& from, std::shared_ptr<const store_view> state,
-                          std::vector<placed_batch> batches) {
+                          std::vector<placed_batch> batches, trial_kind kind, bool is_reported) {
   ENSURE(!batches.empty() && from.programs(), "a trial has no batch, or its group no program");
   if (rows_)
     rows_->rebase(std::move(state));
@@ -14,7 +14,9 @@ void batch_trial::prepare(const executor& from, std::shared_ptr<const store_view
     rows_.emplace(std::move(state));
   if (!runner_ || encode(runner_->point()) != encode(from.point()))
     runner_ = from.fork(*rows_);
+  runner_->set_trial(kind);
   batches_ = std::move(batches);
+  is_reported_ = is_reported;
 }
 
 void batch_trial::run() {
@@ -25,7 +27,7 @@ void batch_trial::run() {
   std::size_t bytes = 0;
   for (const auto& [epoch, at, value] : std::exchange(batches_, {})) {
     const auto before = runner_->point();
-    static_cast<void>(runner_->apply(value.body.view(), epoch, at, false));
+    static_cast<void>(runner_->apply(value.body.view(), epoch, at, is_reported_));
     const auto& digest = runner_->digest();
     results_.push_back({{before.next, digest.input},
                         before.state_hash,

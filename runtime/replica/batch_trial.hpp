@@ -16,9 +16,10 @@ public:
   static constexpr std::size_t batches_max = 64;
   static constexpr std::size_t commands_max = 2'048;
 
-  /// `state` is the store of `from`. The copy of the last trial is used again if `from` has followed it.
+  /// `state` is the store of `from`. The copy of the last trial is used again if `from` has followed it. `is_reported`: the handlers' log
+  /// lines and spans are written.
   void prepare(const executor& from, std::shared_ptr<const store_view> state,
-               std::vector<placed_batch> batches);
+               std::vector<placed_batch> batches, trial_kind kind, bool is_reported);
   /// On any thread.
   void run();
   [[nodiscard]] std::vector<tried_result> take_results() { return std::exchange(results_, {}); }
@@ -27,6 +28,7 @@ private:
   std::optional<overlay_store> rows_;
   std::unique_ptr<executor> runner_;
   std::vector<placed_batch> batches_;
+  bool is_reported_ = false;
   std::vector<tried_result> results_;
 };
 

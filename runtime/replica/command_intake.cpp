@@ -7,8 +7,10 @@
 #include "runtime/framework/effects/singleton_leases.hpp"
 #include "runtime/framework/replicated/pool_interface.hpp"
 #include "runtime/messages/opening_nonce.hpp"
+#include "runtime/replica/result_confirmation.hpp"
 #include "runtime/shards/cut_state.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace quorate {
@@ -56,6 +58,21 @@ bool settle_on_arrival(const command& c, const replica_view& group, std::vector<
   if (result)
     known.emplace_back(std::move(*result)).only_for = c.who.name;
   return result.has_value();
+}
+
+/// The stored response of a repeated command is a result like any other. Refusals need not wait with it.
+template <class Outcomes>
+void send_known(node_id to, Outcomes known, const replica_view& group, replica_out& o) {
+  if (group.confirmation != nullptr && group.confirmation->holds_results()) {
+    const auto& sessions = group.state.idle().open_sessions();
+    const auto rest = std::ranges::stable_partition(
+        known.list, [&](const outcome& one) { return sessions.find(one.id) == nullptr; });
+    if (!rest.empty())
+      show_result(to, Outcomes{{rest.begin(), rest.end()}}, group, o);
+    known.list.erase(rest.begin(), rest.end());
+  }
+  if (!known.list.empty())
+    o.send_now(to, std::move(known));
 }
 
 /// \pre !group.takes_commands()
@@ -153,8 +170,7 @@ propose command_intake::take(node_id from, const submission& msg, const replica_
           c);  // once an observer has a session, its balancer sends the commands to members
     else
       known.list.push_back(refusal_without_service(c, group));
-  if (!known.list.empty())
-    o.send_now(from, std::move(known));
+  send_known(from, std::move(known), group, o);
   return fresh;
 }
 
@@ -177,8 +193,7 @@ propose command_intake::take(node_id from, const client_submission& msg, const r
     else
       expect({from, true, bytes, false, std::move(c)}, group, fresh, known.list);
   }
-  if (!known.list.empty())
-    o.send_now(from, std::move(known));
+  send_known(from, std::move(known), group, o);
   return fresh;
 }
 

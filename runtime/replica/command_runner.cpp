@@ -103,7 +103,7 @@ std::optional<std::string> try_commands(state_machine& machine, log_index index,
   answers.reserve(commands.size());
   const auto which = state.level() >= any_exception_level ? caught::any_type : caught::standard;
   auto* guard = handler_guard::current();
-  if (auto refusal = guard != nullptr ? guard->enter_machine(commands) : std::nullopt)
+  if (auto refusal = guard != nullptr ? guard->enter_machine(commands, state) : std::nullopt)
     return refusal;
   auto wrong = thrown_by(machine, which, [&] { machine.apply(index, commands, state, answers); });
   if (guard != nullptr)

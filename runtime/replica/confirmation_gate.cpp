@@ -12,15 +12,16 @@ void confirmation_gate::confirm(log_index end, effects& o) {
     o.send_box({held_.front().to}, std::move(held_.front().message), true);
 }
 
-void confirmation_gate::send(node_id to, box message, box instead, effects& o) {
-  held_.push_back({required_, o.now(), to, std::move(message), std::move(instead)});
+void confirmation_gate::send(node_id to, box message, refusal instead, time_point until, effects& o) {
+  held_.push_back({required_, until, to, std::move(message), instead});
   confirm(confirmed_, o);
 }
 
-void confirmation_gate::give_up_before(time_point time, effects& o) {
-  for (; !held_.empty() && held_.front().since < time; held_.pop_front())
-    if (held_.front().instead)
-      o.send_box({held_.front().to}, std::move(held_.front().instead), true);
+void confirmation_gate::give_up_before(time_point time, const payload& why, effects& o) {
+  for (const auto& one : held_)
+    if (one.until < time && one.instead != nullptr)
+      o.send_box({one.to}, one.instead(one.message, why), true);
+  std::erase_if(held_, [time](const held_message& one) { return one.until < time; });
 }
 
 }  // namespace quorate

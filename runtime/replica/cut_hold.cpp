@@ -4,6 +4,7 @@
 #include "actors/disk_backed.hpp"
 #include "runtime/access/view_with_rules.hpp"
 #include "runtime/replica/cut_query.hpp"
+#include "runtime/replica/result_confirmation.hpp"
 #include "runtime/shards/cut_state.hpp"
 
 namespace quorate {
@@ -81,7 +82,8 @@ bool cut_hold::read(const query& q, const replica_view& group, replica_out& o) {
   if (!wanted)
     return false;
   if (const auto* kept = views_.use(wanted->id, o.node_now())) {
-    o.send_now(group.self(), read_job{with_rules(kept->view, group.state.rules()), kept->next, {q}});
+    show_result(group.self(), read_job{with_rules(kept->view, group.state.rules()), kept->next, {q}}, group,
+                o);
     return true;
   }
   // With no_quorum, the router tries the shard's other replicas.

@@ -34,8 +34,8 @@ public:
   void report(log_index next, wire::Applied& msg) const;
   /// Records the hashes in a peer's progress report.
   void heard(node_id from, const wire::Applied& msg);
-  /// Records the chain that a peer has sent outside a report.
-  void heard_chain(node_id from, log_index at, std::uint64_t chain) { chains_.heard(from, at, chain); }
+  /// The local chain at this index, if it is a recent one.
+  [[nodiscard]] std::optional<std::uint64_t> chain_at(log_index at) const { return chains_.own_at(at); }
 
   struct verdict {
     std::optional<log_index> diverged;  ///< the local state differs from a majority's at this index
@@ -52,8 +52,6 @@ public:
 
   /// The last index at which the local chain matched a majority's.
   [[nodiscard]] log_index agreed() const { return chains_.agreed(); }
-  /// The same with the hashes that `judge` has not seen yet. It leaves differences to that function.
-  [[nodiscard]] log_index agreed_now() const { return chains_.agreed_now(); }
   /// The members whose state has differed from the local one.
   [[nodiscard]] std::set<node_id> differing() const;
 

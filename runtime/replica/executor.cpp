@@ -220,15 +220,40 @@ struct executor::open_batch {
   batch_runner runner;
 
   shared_programs programs;  ///< before the batch
+  std::uint32_t level = 0;   ///< likewise
   std::optional<batch_record> followed;
   std::size_t followed_splits = 0;
   std::optional<record_writer> record;
   std::optional<batch_guard> guard;
 };
 
-void executor::watch_handlers(std::shared_ptr<crash_notes> crashes) {
-  crashes_ = std::move(crashes);
-  keeps_records_ = true;
+void executor::watch_handlers(program_settings own) {
+  own_ = std::move(own);
+  watched_ = &machine_extensions::of(machine_);
+  has_user_code_ = !watched_->is_built_in();
+}
+
+bool executor::shows_only_confirmed() const {
+  return (programs_ || has_user_code_) && quorate::shows_only_confirmed(programs_.get(), record_.level());
+}
+
+bool executor::calls_user_code(std::span<const command_view> commands) const {
+  return watched_ != nullptr && std::ranges::any_of(commands, [this](const command_view& c) {
+           return (c.kind == command_kind::machine || c.kind == command_kind::node) &&
+                  watched_->calls_user_code(c);
+         });
+}
+
+bool executor::hands_over_state(std::string_view body) const {
+  if (!has_command_of_kind(body, command_kind::change_cluster))
+    return false;
+  auto after = record_;
+  for (const auto& c : decode_commands(body).value_or(std::vector<command_view>{}))
+    if (c.kind == command_kind::change_cluster)
+      after = execute_change(after, c.body, point_.next).record.value_or(after);
+  const auto seat = [](const wire::Member& one) { return std::pair{one.id(), one.disk()}; };
+  return is_sealed(after) != is_sealed(record_) ||
+         !std::ranges::equal(after.members(), record_.members(), {}, seat, seat);
 }
 
 bool executor::calls_handlers(std::span<const command_view> commands) const {
@@ -266,15 +291,17 @@ std::unique_ptr<executor> executor::fork(changing_state& state) const {
   other->point_ = point_;
   other->cut_ = cut_;
   other->programs_ = programs_;
-  other->watch_handlers(crashes_);
-  other->is_fork_ = true;
+  other->watch_handlers(own_);
+  other->trial_ = trial_kind::proposal;
   return other;
 }
 
 void executor::begin_record(open_batch& batch) {
   constexpr std::size_t reserved_bytes_max = std::size_t{256} << 10;
   batch.programs = programs_;
+  batch.level = record_.level();
   had_effects_ = false;
+  awaits_confirmation_ = shows_only_confirmed() && calls_user_code(batch.commands);
   receipts_.clear();
   last_record_ = {std::exchange(followed_, {}), true};
   if (!last_record_.first.empty()) {
@@ -284,20 +311,22 @@ void executor::begin_record(open_batch& batch) {
     return;
   }
   last_record_.second = false;
-  if (!programs_ || (!is_fork_ && !calls_handlers(batch.commands)))
+  const auto is_trial = trial_ != trial_kind::none;
+  if (!programs_ || (!is_trial && !calls_handlers(batch.commands)))
     return;
-  if (keeps_records_)
-    batch.record.emplace(is_fork_ ? SIZE_MAX : batch_record_bytes_max,
+  if (watched_ != nullptr)
+    batch.record.emplace(is_trial ? SIZE_MAX : batch_record_bytes_max,
                          std::min(last_record_bytes_ + last_record_bytes_ / 4, reserved_bytes_max));
-  batch.guard.emplace(batch_guard::setup{programs_, group_, batch.index, crashes_.get(),
-                                         batch.record ? &*batch.record : nullptr, is_fork_});
+  batch.guard.emplace(batch_guard::setup{programs_, group_, batch.index, record_.level(), own_,
+                                         watched_ != nullptr ? *watched_ : machine_extensions::of(machine_),
+                                         batch.record ? &*batch.record : nullptr, trial_});
 }
 
 void executor::end_record(open_batch& batch) {
   if (batch.followed && programs_)
-    programs_ = with_suspensions(programs_, batch.followed->crashes);
+    programs_ = with_suspensions(programs_, batch.followed->crashes, batch.level);
   else if (batch.guard)
-    programs_ = with_suspensions(programs_, batch.guard->crashed());
+    programs_ = with_suspensions(programs_, batch.guard->crashed(), batch.level);
   batch.guard.reset();
   if (programs_ != batch.programs)
     batch.writes.put(std::string{store_keys::programs}, programs_->SerializeAsString());
@@ -688,7 +717,7 @@ void executor::run_machine(open_batch& batch, bool awaited) {
     if (fresh[i].kind == command_kind::node)
       continue;
     // An exception's text may be the standard library's, which differs between builds: the state must not.
-    if (thrown && !(programs_ && answer.body.ends_with(failure_texts::suspended)))
+    if (thrown && !(programs_ && failure_texts::is_of_crash(answer.body)))
       answer.body = thrown_earlier;
     if (!fresh[i].idempotency.empty() && is_final(fresh[i], answer.code, thrown))
       once_.add(fresh[i].idempotency, {retry_hash(fresh[i]), {answer.code, answer.body, shown}},

@@ -8,7 +8,9 @@
 #include "runtime/access/rules.hpp"
 #include "runtime/replica/batch_digest.hpp"
 #include "runtime/replica/idempotency.hpp"
+#include "runtime/replica/program_settings.hpp"
 #include "runtime/replica/sessions.hpp"
+#include "runtime/replica/trial_kind.hpp"
 #include "runtime/shards/cuts.pb.h"
 #include "runtime/shards/shard_map.hpp"
 
@@ -16,7 +18,7 @@
 
 namespace quorate {
 
-class crash_notes;
+class machine_extensions;
 struct batch_record;
 
 namespace wire {
@@ -70,10 +72,18 @@ public:
   // --- See docs/internals/programs.md.
   /// Null until a member has announced its program. Another object after every change, and after `load`.
   [[nodiscard]] const std::shared_ptr<const wire::ProgramState>& programs() const { return programs_; }
-  /// From now on, the calls of user code are noted in `crashes`, which may be null, and their batches get records.
-  void watch_handlers(std::shared_ptr<crash_notes> crashes);
+  /// From now on, the calls of user code are guarded as `own` says, and their batches get records.
+  void watch_handlers(program_settings own);
   /// Whether the result of the next batch may depend on the program. False while `programs` is null.
   [[nodiscard]] bool calls_handlers(std::string_view body) const;
+  /// See `shows_only_confirmed`; for the next batch.
+  [[nodiscard]] bool shows_only_confirmed() const;
+  /// Whether the next batch may replace a member, or seal the shard for a split.
+  [[nodiscard]] bool hands_over_state(std::string_view body) const;
+  /// Whether one of these commands may get its result from user code. False without `watch_handlers`.
+  [[nodiscard]] bool calls_user_code(std::span<const command_view> commands) const;
+  /// The same for the last batch, if its results have to be confirmed.
+  [[nodiscard]] bool awaits_confirmation() const { return awaits_confirmation_; }
   /// The batch_digest::input of the next batch, if `programs` is not null.
   [[nodiscard]] std::uint64_t input_of(std::string_view body) const;
   /// The next `apply` or `replay` takes the state machine's results from this batch_record, and calls no user code.
@@ -83,6 +93,8 @@ public:
   /// A copy for trials on `state`, which has the same rows as this one's store. It records every batch, and refuses the calls
   /// that have crashed this node.
   [[nodiscard]] std::unique_ptr<executor> fork(changing_state& state) const;
+  /// \pre this is such a copy
+  void set_trial(trial_kind kind) { trial_ = kind; }
   /// Whether the last batch has sent or received a message of an actor in another group, or published an event.
   [[nodiscard]] bool had_effects() const { return had_effects_; }
   /// The positions of those outcomes of the last batch that tell another group which of its messages have been executed.
@@ -175,9 +187,11 @@ private:
   std::vector<cuts::Command> cut_commands_;
 
   std::shared_ptr<const wire::ProgramState> programs_;
-  std::shared_ptr<crash_notes> crashes_;
-  bool keeps_records_ = false;
-  bool is_fork_ = false;
+  program_settings own_;
+  const machine_extensions* watched_ = nullptr;  ///< of `machine_`, from `watch_handlers` on
+  bool has_user_code_ = false;                   ///< likewise
+  trial_kind trial_ = trial_kind::none;
+  bool awaits_confirmation_ = false;
   payload followed_;
   std::pair<payload, bool> last_record_;
   std::size_t last_record_bytes_ = 0;

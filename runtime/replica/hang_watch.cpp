@@ -16,7 +16,9 @@ constexpr std::string_view handler_timed_out = "has exceeded cluster.timeouts.ha
 void hang_watch::tick(duration batch_running_for, duration interval) {
   auto call =
       program_.crashes && batch_running_for >= interval ? program_.crashes->running(group_) : std::nullopt;
-  running_for_ = call && call_ && call->is(*call_) ? running_for_ + interval : duration{};
+  running_for_ = call && call_ && call->is(*call_) && call->is_in_probe == call_->is_in_probe
+                     ? running_for_ + interval
+                     : duration{};
   call_ = std::move(call);
   if (program_.handler_timeout > duration{} && running_for_ >= program_.handler_timeout)
     abort_command(handler_timed_out);
@@ -46,17 +48,18 @@ void hang_watch::abort_queries(duration age_min, std::string_view cause) const {
     return;
   const auto& call = queries.front().call;
   fatal_storage_error(describe_call(call.actor, call.message, {}) + " " + std::string{cause} +
-                      "; start this node again, and the query is refused" + key_note(call.key));
+                      "; the query is refused after a restart" + key_note(call.key));
 }
 
 void hang_watch::abort_command(std::string_view cause) const {
   const auto slow = slow_call();
   const auto current = slow ? program_.crashes->running(group_) : std::nullopt;
-  if (!slow || !current || !current->is(*slow) || !program_.crashes->mark_running(group_))
+  if (!slow || !current || !current->is(*slow) || current->is_in_probe != slow->is_in_probe ||
+      !program_.crashes->mark_running(group_))
     return;
   fatal_storage_error(describe_call(slow->actor, slow->message, {}) + " " + std::string{cause} +
                       ", at index " + std::to_string(slow->index.value) + " of group " +
-                      std::to_string(group_.value) + "; start this node again, and the call is refused" +
+                      std::to_string(group_.value) + "; the call is refused after a restart" +
                       key_note(slow->key));
 }
 

@@ -7,7 +7,7 @@
 
 namespace quorate {
 
-/// A thread cannot be stopped safely, so aborting a call ends the node. Its next start treats the call as one that has crashed.
+/// A thread cannot be stopped safely, so aborting a call ends the node, unless it runs in a probe. The node's next start treats the call as one that has crashed.
 class hang_watch {
 public:
   hang_watch(program_settings program, group_id group) : program_(std::move(program)), group_(group) {}

@@ -5,6 +5,7 @@
 #include "runtime/members/epoch_record.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace quorate {
 
@@ -23,6 +24,12 @@ shared_programs unless_unchanged(const shared_programs& before, wire::ProgramSta
 
 void add_suspension(wire::ProgramState& programs, const wire::HandlerCall& call) {
   auto& list = *programs.mutable_suspensions();
+  const auto is_example = [&](const wire::HandlerCall& one) {
+    return one.scope() == wire::HandlerCall::NONE && is_same_type(one, call);
+  };
+  if (is_example(call) &&
+      std::cmp_greater_equal(std::ranges::count_if(list, is_example), probed_suspensions_max))
+    return;
   if (std::ranges::none_of(list, [&](const auto& one) { return is_same_call(one, call); }))
     *list.Add() = call;
   if (static_cast<std::size_t>(list.size()) > suspensions_max)
@@ -127,13 +134,15 @@ shared_programs in_epoch(const shared_programs& programs, const wire::Epoch& rec
   return unless_unchanged(programs, std::move(next));
 }
 
-shared_programs with_suspensions(const shared_programs& programs,
-                                 std::span<const wire::HandlerCall> crashed) {
+shared_programs with_suspensions(const shared_programs& programs, std::span<const wire::HandlerCall> crashed,
+                                 std::uint32_t level) {
   if (crashed.empty())
     return programs;
   auto next = *programs;
   for (const auto& call : crashed)
     add_suspension(next, call);
+  if (level >= confirmation_level)
+    next.set_refused_below(crashed.front().index() + 1);
   return unless_unchanged(programs, std::move(next));
 }
 
@@ -147,8 +156,12 @@ bool has_crashed_alone(const wire::ProgramState& programs, node_id node) {
   return std::ranges::count(programs.crashes(), node.value, &wire::MemberCrash::node) > 0;
 }
 
+bool is_same_type(const wire::HandlerCall& a, const wire::HandlerCall& b) {
+  return a.actor() == b.actor() && a.message() == b.message();
+}
+
 bool is_same_call(const wire::HandlerCall& a, const wire::HandlerCall& b) {
-  return a.hash() == b.hash() && a.actor() == b.actor() && a.message() == b.message();
+  return a.hash() == b.hash() && a.scope() == b.scope() && is_same_type(a, b);
 }
 
 }  // namespace quorate

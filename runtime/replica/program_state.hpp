@@ -13,6 +13,8 @@ namespace quorate {
 /// The feature level from which members announce their programs.
 inline constexpr std::uint32_t programs_level = 9;
 inline constexpr std::size_t suspensions_max = 256;  ///< of a group; the oldest ends first
+/// Of one message type. They refuse nothing, and are only examples for the operator.
+inline constexpr std::size_t probed_suspensions_max = 3;
 inline constexpr std::size_t disputes_max = 16;
 
 // These return the new state, which is the same object if nothing has changed.
@@ -24,14 +26,16 @@ inline constexpr std::size_t disputes_max = 16;
 [[nodiscard]] shared_programs in_epoch(const shared_programs& programs, const wire::Epoch& record);
 /// \pre `programs` is not null
 [[nodiscard]] shared_programs with_suspensions(const shared_programs& programs,
-                                               std::span<const wire::HandlerCall> crashed);
+                                               std::span<const wire::HandlerCall> crashed,
+                                               std::uint32_t level);
 
 /// Returns null if the node has announced nothing.
 [[nodiscard]] const wire::ProgramAnnouncement* announcement_of(const wire::ProgramState& programs,
                                                                node_id node);
 /// Whether a call has crashed this member and spared the majority.
 [[nodiscard]] bool has_crashed_alone(const wire::ProgramState& programs, node_id node);
-/// Whether two calls have the same actor, message type and key.
+[[nodiscard]] bool is_same_type(const wire::HandlerCall& a, const wire::HandlerCall& b);
+/// Whether they also have the same key and scope.
 [[nodiscard]] bool is_same_call(const wire::HandlerCall& a, const wire::HandlerCall& b);
 
 }  // namespace quorate

@@ -7,8 +7,8 @@
 #include "actors/limits.hpp"
 #include "actors/machine_extensions.hpp"
 #include "runtime/framework/effects/service_rows.hpp"
+#include "runtime/framework/replicated/query_guard.hpp"
 #include "runtime/messages/query_notice.hpp"
-#include "runtime/replica/batch_guard.hpp"
 #include "runtime/replica/command_runner.hpp"
 #include "runtime/replica/cut_query.hpp"
 #include "runtime/replica/reader_meter.hpp"
@@ -117,7 +117,7 @@ struct reader::long_query {
   std::optional<cuts::page_query> cut_page;
   execution_scope::position at;
   bool runs_user_code = false;
-  std::shared_ptr<crash_notes> crashes;  ///< set only for user code
+  std::shared_ptr<const program_settings> program;
   std::uint64_t state_number = 0;
   time_point notice_at{};  ///< only the reader uses it
 
@@ -133,12 +133,16 @@ struct reader::long_query {
     if (runs_user_code)
       scope.emplace(execution_scope::kind::query, machine.name(), at);
     try {
-      std::optional<query_guard> guard;
-      if (auto refusal = crashes ? guard.emplace(*crashes, asked.request.view()).refusal() : std::nullopt) {
+      const machine_view rows{*view};
+      const auto request = asked.request.view();
+      const std::array alone{command_view{.id = {}, .key = {}, .body = request}};
+      const probe_request again{probe_request::kind::query, &program->machine, alone, &rows};
+      query_guard guard{runs_user_code ? program->crashes.get() : nullptr, query_guard::id_of(request)};
+      guard.probe_with(program->probes.get(), again);
+      if (auto refusal = guard.enter_request()) {
         result = {asked.id, errc::invalid_command, payload{std::move(*refusal)}};
         return;
       }
-      const machine_view rows{*view};
       result = cut_page
                    ? read_cut_page(*cut_page, asked.id, *view, memory)
                    : run_within_budget(machine, asked, cached_view{rows, &cache}, memory, runs_user_code);
@@ -148,17 +152,19 @@ struct reader::long_query {
   }
 };
 
+void reader::drop_caches() {
+  cache_.reset();
+  spare_caches_.clear();
+  lane_caches_.clear();
+  user_caches_.clear();
+  ++state_number_;
+}
+
 void reader::on(node_id from, const read_job& msg, out& o) {
   if (!msg.view && !msg.list.empty())
     return finish_long_query(msg.list.front().id, o);
-  if (!msg.view) {
-    cache_.reset();
-    spare_caches_.clear();
-    lane_caches_.clear();
-    user_caches_.clear();
-    ++state_number_;
-    return;
-  }
+  if (!msg.view)
+    return drop_caches();
   const auto rules = rules_.of(*msg.view);
   const auto ended = is_shard_ && has_end_mark(*msg.view);
   query_results results;
@@ -192,6 +198,9 @@ void reader::on(node_id from, const read_job& msg, out& o) {
 
 void reader::answer_all(node_id from, const std::vector<const query*>& asked, const read_job& job,
                         const access_rules& rules, query_results& results, out& o) {
+  // Local reads have overtaken these while they waited for a confirmation.
+  if (job.at < std::exchange(newest_, job.at))
+    drop_caches();
   const auto lanes = std::clamp<std::size_t>(asked.size() / queries_per_lane_min, 1, threads_.lanes);
   lane_caches_.resize(std::max(lane_caches_.size(), lanes - 1));
   std::vector<std::optional<query_result>> answers(asked.size());
@@ -256,7 +265,7 @@ void reader::offload(node_id from, const query& q, const read_job& job, std::opt
   added->cut_page = cuts::page_query::of(q, is_shard_);
   added->at = {o.sender().group, job.at};
   added->runs_user_code = user_type.has_value();
-  added->crashes = user_type ? crashes_ : nullptr;
+  added->program = program_;
   added->state_number = state_number_;
   added->notice_at = o.now() + query_notice::first_after;
   added->view = job.view;

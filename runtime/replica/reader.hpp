@@ -10,6 +10,7 @@
 #include "runtime/access/rules.hpp"
 #include "runtime/messages/answer_budget.hpp"
 #include "runtime/replica/group_threads.hpp"
+#include "runtime/replica/program_settings.hpp"
 #include "runtime/replica/reader_offload.hpp"
 
 #include <any>
@@ -18,8 +19,6 @@
 #include <memory>
 
 namespace quorate {
-
-class crash_notes;
 
 /// Answers queries from the views that the replica hands it, so that a slow disk read holds up no write.
 /// No query holds up other reads: one that runs user code is offloaded at once, and a built-in one when it turns out
@@ -36,9 +35,10 @@ public:
   explicit reader(std::shared_ptr<const state_machine> machine,
                   std::shared_ptr<answer_budget> memory = std::make_shared<answer_budget>(),
                   bool users = false, bool shard = false, reader_offload offload = {},
-                  read_threads threads = {}, std::shared_ptr<crash_notes> crashes = {})
+                  read_threads threads = {}, program_settings program = {})
       : machine_(std::move(machine)), memory_(std::move(memory)), rules_(users), is_shard_(shard),
-        offload_(std::move(offload)), threads_(std::move(threads)), crashes_(std::move(crashes)) {}
+        offload_(std::move(offload)), threads_(std::move(threads)),
+        program_(std::make_shared<const program_settings>(std::move(program))) {}
 
   /// A job without a view says that the long query in its list has finished, or, with an empty list, that the
   /// state was replaced by a different one.
@@ -56,6 +56,7 @@ private:
                                                    const access_rules& rules, std::any& cache) const;
   void offload(node_id from, const query& q, const read_job& job, std::optional<std::string> user_type,
                out& o);
+  void drop_caches();
   void finish_long_query(token id, out& o);
   void send_notices_at(time_point when, out& o);
 
@@ -66,8 +67,8 @@ private:
   bool is_shard_;
   reader_offload offload_;
   read_threads threads_;
-  std::shared_ptr<crash_notes> crashes_;  ///< may be null
-  std::vector<std::any> lane_caches_;     ///< like `cache_`, for the other threads of `threads_`
+  std::shared_ptr<const program_settings> program_;
+  std::vector<std::any> lane_caches_;  ///< like `cache_`, for the other threads of `threads_`
   std::map<token, std::shared_ptr<long_query>> long_queries_;
   time_point notices_at_ = time_point::max();  ///< of the timer
   /// The state machine's, see cached_view. A long query takes it along and brings it back, so that later
@@ -76,6 +77,7 @@ private:
   std::deque<std::any> spare_caches_;  ///< the most recently used is last
   std::deque<std::any> user_caches_;   ///< the same for queries of user code, which never take `cache_`
   std::uint64_t state_number_ = 0;     ///< counts replacements of the state, which invalidate caches
+  log_index newest_;                   ///< of the views that the caches have seen
 };
 
 }  // namespace quorate

@@ -11,6 +11,7 @@
 #include "runtime/replica/dispute_duties.hpp"
 #include "runtime/replica/program_duties.hpp"
 #include "runtime/replica/question_numbers.hpp"
+#include "runtime/replica/result_confirmation.hpp"
 #include "runtime/replica/state_restore.hpp"
 
 #include <algorithm>
@@ -55,7 +56,7 @@ replica::replica(replica_setup setup)
   if (setup_.program.id != 0) {
     programs_ = std::make_shared<program_duties>(setup_);
     disputes_ = std::make_shared<dispute_duties>();
-    gate_ = &programs_->gate();
+    confirmation_ = std::make_shared<result_confirmation>();
   }
   if (!setup_.shard)
     return;
@@ -128,8 +129,10 @@ void replica::start(out& o) {
     effects_ = std::make_shared<effects_driver>(effects_driver::setup_for(setup_.self, row, *setup_.machine));
     update_clock(o);
   }
-  if (programs_)
-    programs_->begin(group(), o);
+  if (programs_) {
+    programs_->begin(group());
+    confirmation_->begin(group(), o);
+  }
   peers_.begin(next(), o.now());
   o.note(severity::info, "starting at index " + std::to_string(next().value) + ", log begins at " +
                              std::to_string(log_.entries().first().value));
@@ -161,11 +164,17 @@ void replica::tell_rules() {
     setup_.rules_changed(told_rules_ = now);
 }
 
-void replica::answer(waiters::answers results, out& o) {
+void replica::answer(waiters::answers results, bool are_results, out& o) {
+  const auto send = [&](node_id to, auto list) {
+    if (are_results)
+      show_result(to, std::move(list), group(), o);
+    else
+      o.send_now(to, std::move(list));
+  };
   if (!results.clients.list.empty())
-    o.send_now(setup_.self, std::move(results.clients));
+    send(setup_.self, std::move(results.clients));
   for (auto& [edge, list] : results.edges)
-    o.send_now(edge, std::move(list));
+    send(edge, std::move(list));
   for (const auto& own : results.own)
     desk_.executed(own);
 }
@@ -302,6 +311,8 @@ wire::Applied replica::progress() const {
   msg.set_durable(quarantine_.trusted(next()).value);
   msg.set_quarantined(quarantine_.active());
   divergence_.report(next(), msg);
+  if (has_programs())
+    msg.set_refused_below(programs_->programs()->refused_below());
   if (shard_) {
     msg.set_working(shard_->sleep.working());
     msg.set_assigned(shard_->assigned().row->plan());
@@ -358,6 +369,8 @@ void replica::on(node_id from, const wire::Applied& msg, out& o) {
   peers_.heard(from, log_index{msg.next()}, log_index{msg.durable()}, msg.quarantined());
   peers_.busy(from, msg.busy());
   heard_everywhere_ = std::max(heard_everywhere_, msg.next_everywhere());
+  if (programs_)
+    programs_->heard_refusals(log_index{msg.refused_below()});
   hear_of_epochs(from, msg, o);
   if (from == setup_.self)
     return;

@@ -32,6 +32,7 @@ class dispute_duties;
 class effects_driver;
 class majority_clock;
 class program_duties;
+class result_confirmation;
 
 /// Numbers the batches that the protocol delivers, applies them once, answers who waits, serves reads and
 /// sync.
@@ -116,7 +117,7 @@ private:
   friend struct testing::spoil<replica>;
 
   [[nodiscard]] replica_view group() const {
-    return {setup_, state_, epochs_, roster_, peers_, quarantine_, gate_, is_disputed_};
+    return {setup_, state_, epochs_, roster_, peers_, quarantine_, confirmation_.get(), is_disputed_};
   }
 
   // --- epochs
@@ -175,10 +176,10 @@ private:
   /// Proposes this member's announcement and a dispute, and gives up a state that has lost one.
   void serve_programs(out& o);
   void tick_programs(out& o);
-  /// Makes the protocol tell the other members of this node's last batch at once.
-  void hasten_confirmation(out& o);
-  /// Takes the receipts for other groups out of the last batch's results.
-  void answer_once_confirmed(std::vector<outcome>& results, out& o);
+  /// Makes the protocol tell the other members of this node's batch at once, if their hashes will be needed.
+  void hasten_confirmation(const placed_batch& entry, out& o);
+  /// Shows the last batch to the parts for programs. It may take the receipts for other groups out of `results`.
+  void note_result(node_id proposer, payload record, std::vector<outcome>& results, out& o);
   void request_repair(out& o);
 
   // --- the log and its execution (replica_execution.cpp)
@@ -212,7 +213,8 @@ private:
   /// Whoever looks at the rules beside the replica has these from now on.
   void tell_rules();
   void propose_now(propose fresh, out& o);
-  void answer(waiters::answers results, out& o);
+  /// `are_results`: they come from the state, and may have to wait for a confirmation.
+  void answer(waiters::answers results, bool are_results, out& o);
   void propose_own(command_kind of_kind, payload body, out& o);
   void ask_for_barrier(const std::optional<barrier>& wanted, out& o);
   void open_barrier(out& o) { ask_for_barrier(reads_.pending().open(o.now()), o); }
@@ -287,7 +289,7 @@ private:
   // These three are null unless the replica knows its program.
   std::shared_ptr<program_duties> programs_;
   std::shared_ptr<dispute_duties> disputes_;
-  confirmation_gate* gate_ = nullptr;  ///< a part of `programs_`
+  std::shared_ptr<result_confirmation> confirmation_;
   time_point snapshot_wanted_at_{};
 };
 

@@ -5,6 +5,7 @@
 #include "runtime/framework/schema/stored_type.hpp"
 #include "runtime/replica/program_duties.hpp"
 #include "runtime/replica/replica.hpp"
+#include "runtime/replica/result_confirmation.hpp"
 
 #include <algorithm>
 
@@ -184,10 +185,10 @@ void replica::serve_effects(out& o) {
     const auto is_for_edge = request.shards.keyspace.empty() && !shard_;
     auto message = is_for_edge ? box::of(client_requests{{std::move(request)}})
                                : box::of(keyspace_requests{{std::move(request)}});
-    if (is_tick || gate_ == nullptr || gate_->is_open())
+    if (is_tick || !confirmation_ || confirmation_->is_open())
       o.send_box({setup_.self}, std::move(message), true);
     else
-      gate_->send(setup_.self, std::move(message), {}, o);
+      confirmation_->hold_request(std::move(message), group(), o);
   }
   if (todo.ack)
     propose_own(command_kind::node, std::move(*todo.ack), o);

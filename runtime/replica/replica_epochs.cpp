@@ -89,7 +89,7 @@ void replica::adopt(const epoch_view& newest, out& o) {
 void replica::turn_away(out& o) {
   const auto why = group().why_moved();
   // Nothing of this node is ever proposed again: they never will be executed, unless a member has got them.
-  answer(intake_.turn_away(why), o);
+  answer(intake_.turn_away(why), false, o);
   intake_.stop(o);
   // The edge asks those again that can be answered here.
   static_cast<void>(reads_.stop());

@@ -82,12 +82,19 @@ void replica::run_backlog(out& o) {
       break;
     state_.idle().follow(*record);
     if (auto results = state_.try_here(*entry, intake_.size() > 0, executed, record->size())) {
+      if (state_.idle().awaits_confirmation() || state_.idle().had_effects())
+        hasten_confirmation(*entry, o);
       take_in(*entry, std::move(*results), o.now(), o);
       continue;
     }
     // Proposals and reads consult the clocks, and must not find a reason to read the changing store.
     if (shard_)
       resting_.observe_state(group(), o.node_now());
+    // Now, so that the members execute it at the same time.
+    if (has_programs() && entry->value.id.node == setup_.self &&
+        state_.idle().calls_user_code(
+            decode_commands(entry->value.body.view()).value_or(std::vector<command_view>{})))
+      hasten_confirmation(*entry, o);
     state_.start(*entry, intake_.size() > 0, roster_.record, o.now());
     probe_for_reads(o);
   }
@@ -161,27 +168,15 @@ void replica::take_in(const placed_batch& entry, std::vector<outcome> results, t
   divergence_.applied(next(), state_.point().state_hash);
   if (hashes_.due(next(), o.now()))
     hash_own_state(o);
-  if (programs_ && state_.idle().programs()) {
-    // The same handler may now make the replicas differ again.
-    if (has_programs() && !programs_->programs()->disputes().empty() &&
-        state_.idle().programs()->disputes().empty())
-      quarantine_.forget_repairs();
-    programs_->executed(std::move(record), log_.entries().first(), group(), o);
-    // The others' hashes may be here already.
-    if (!gate_->is_open())
-      gate_->confirm(divergence_.agreed_now(), o);
-    if (!gate_->is_open())
-      answer_once_confirmed(results, o);
-    if (!gate_->is_open() && value.id.node == setup_.self && state_.idle().had_effects())
-      hasten_confirmation(o);
-  }
+  if (programs_)
+    note_result(value.id.node, std::move(record), results, o);
   auto told = intake_.waiting().take(std::move(results));
   if (const auto own = told.edges.find(setup_.self); own != told.edges.end()) {
     own->second.batch = value.id;
     o.mark(value.id, batch_stage::delivered, began);
     o.mark(value.id, batch_stage::executed);
   }
-  answer(std::move(told), o);
+  answer(std::move(told), true, o);
   state_advanced(o);
 }
 

@@ -3,6 +3,7 @@
 #include "runtime/replica/dispute_duties.hpp"
 #include "runtime/replica/program_duties.hpp"
 #include "runtime/replica/replica.hpp"
+#include "runtime/replica/result_confirmation.hpp"
 
 #include <algorithm>
 
@@ -18,8 +19,7 @@ std::optional<payload> replica::await_result(const placed_batch& entry, out& o) 
     return payload{};
   auto advice = programs_->next_step(entry, group(), o);
   while (advice.what == try_out) {
-    auto trial = programs_->begin_trial(backlog_.leading(batch_trial::batches_max, batch_trial::commands_max),
-                                        group());
+    auto trial = programs_->begin_trial(backlog_, intake_.size() > 0, group());
     if (setup_.threads) {
       if (shard_)
         resting_.observe_state(group(), o.node_now());
@@ -54,10 +54,8 @@ void replica::ask_for_snapshot(out& o) {
 void replica::on(node_id from, const wire::ResultExchange& msg, out& o) {
   if (!programs_)
     return;
-  if (msg.kind() == wire::ResultExchange::CONFIRM) {
-    divergence_.heard_chain(from, log_index{msg.next()}, msg.hash());
-    return compare_states(o);
-  }
+  if (msg.kind() == wire::ResultExchange::CONFIRM || msg.kind() == wire::ResultExchange::SUBSCRIBE)
+    return confirmation_->on(from, msg, divergence_, group(), o);
   if (msg.kind() == wire::ResultExchange::DIGESTS) {
     disputes_->heard(from, msg, group(), o);
     return serve_programs(o);
@@ -93,7 +91,7 @@ void replica::on(node_id, const program_request& msg, out& o) {
 void replica::serve_programs(out& o) {
   if (!programs_)
     return;
-  if (programs_->lacks_announcement(group()) || programs_->gate().holds_messages() ||
+  if (programs_->lacks_announcement(group()) || confirmation_->holds_messages() ||
       disputes_->needs_log(o.now()) || disputes_->is_undecided(o.now()))
     keep_awake(shard_sleep::work::shared, o);
   if (auto announcement = programs_->take_announcement(group(), o.now()))
@@ -112,26 +110,37 @@ void replica::tick_programs(out& o) {
   if (!programs_)
     return;
   programs_->tick(backlog_.end(), group(), o);
+  confirmation_->tick(group(), o);
   disputes_->tick(group(), o);
   serve_programs(o);
 }
 
-void replica::hasten_confirmation(out& o) {
-  if (epochs_.is_open() && is_member() && setup_.announces_lazily &&
+void replica::hasten_confirmation(const placed_batch& entry, out& o) {
+  if (entry.value.id.node == setup_.self && epochs_.is_open() && is_member() && setup_.announces_lazily &&
       setup_.announces_lazily(state_.record().protocol()))
     o.send_now(group().to_epoch(), setup_.self, announce_commits{});
 }
 
-void replica::answer_once_confirmed(std::vector<outcome>& results, out& o) {
+void replica::note_result(node_id proposer, payload record, std::vector<outcome>& results, out& o) {
+  const auto& state = state_.idle();
+  auto is_chosen = false;
+  if (state.programs()) {
+    // The same handler may now make the replicas differ again.
+    if (has_programs() && !programs_->programs()->disputes().empty() && state.programs()->disputes().empty())
+      quarantine_.forget_repairs();
+    is_chosen = programs_->executed(std::move(record), log_.entries().first(), group(), o);
+  }
+  confirmation_->executed(proposer, is_chosen, group(), o);
+  if (confirmation_->is_open() || confirmation_->holds_results())
+    return;
   std::vector<outcome> receipts;
-  for (const auto position : state_.idle().receipts())
+  for (const auto position : state.receipts())
     receipts.push_back(std::exchange(results[position], {}));
-  // If they are given up, their courier sends the messages again.
   auto told = intake_.waiting().take(std::move(receipts));
   if (!told.clients.list.empty())
-    programs_->gate().send(setup_.self, box::of(std::move(told.clients)), {}, o);
+    confirmation_->hold(setup_.self, box::of(std::move(told.clients)), group(), o);
   for (auto& [edge, list] : told.edges)
-    programs_->gate().send(edge, box::of(std::move(list)), {}, o);
+    confirmation_->hold(edge, box::of(std::move(list)), group(), o);
 }
 
 void replica::request_repair(out& o) {

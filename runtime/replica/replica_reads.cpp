@@ -5,6 +5,7 @@
 #include "runtime/access/view_with_rules.hpp"
 #include "runtime/framework/effects/majority_clock.hpp"
 #include "runtime/framework/effects/service_rows.hpp"
+#include "runtime/replica/result_confirmation.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -90,7 +91,12 @@ void replica::run_queries(std::vector<query> list, out& o) {
     return;
   auto view =
       effects_ ? with_query_time(state_.view(), update_clock(o).guess(roster_.members)) : state_.view();
-  o.send_now(setup_.self, read_job{with_rules(std::move(view), state_.rules()), next(), std::move(list)});
+  const auto is_linearizable = list.front().linearizable;  // the others are alike
+  read_job job{with_rules(std::move(view), state_.rules()), next(), std::move(list)};
+  if (is_linearizable)
+    show_result(setup_.self, std::move(job), group(), o);
+  else
+    o.send_now(setup_.self, std::move(job));
 }
 
 void replica::probe_for_reads(out& o) {

@@ -7,6 +7,7 @@
 #include "actors/rare.hpp"
 #include "runtime/replica/dispute_duties.hpp"
 #include "runtime/replica/program_duties.hpp"
+#include "runtime/replica/result_confirmation.hpp"
 #include "runtime/replica/state_restore.hpp"
 
 #include <algorithm>
@@ -168,7 +169,8 @@ void replica::load_replaced_state(log_index at, out& o) {
   log_.state_replaced(next(), o);
   backlog_.advance(next());
   if (programs_) {
-    programs_->begin(group(), o);
+    programs_->begin(group());
+    confirmation_->begin(group(), o);
     disputes_->state_replaced();
   }
   if (quarantine_.active()) {
@@ -176,7 +178,7 @@ void replica::load_replaced_state(log_index at, out& o) {
     o.send_now(setup_.self, read_job{nullptr, next(), {}});
     end_quarantine(o);
   }
-  answer(intake_.after_snapshot(state_.idle()), o);
+  answer(intake_.after_snapshot(state_.idle()), true, o);
   if (epochs_.has_begun(epoch()) && (at != before || ignored_deliveries))
     pass_on(o);
   state_advanced(o);
@@ -191,12 +193,11 @@ void replica::compare_states(out& o) {
   const auto found = divergence_.judge(roster_.members, o);
   if (found.diverged && !quarantine_.active())
     enter_quarantine(*found.diverged, o);
-  if (has_programs()) {
-    if (!quarantine_.active())
-      gate_->confirm(divergence_.agreed(), o);
+  if (confirmation_ && !quarantine_.active())
+    confirmation_->confirm(std::min(divergence_.agreed(), peers_.durable_of(setup_.self)), o);
+  if (has_programs())
     disputes_->observe(found.chains_differ, std::max(divergence_.agreed(), log_.entries().first()), group(),
                        o);
-  }
   hashes_.set_disputed(found.disputed.has_value());
   const auto has_lasted = divergence_.track_dispute(found.disputed, roster_.members, o);
   // An inquiry into a handler's results may still find the winner.
@@ -222,8 +223,8 @@ void replica::release_clients(out& o) {
 }
 
 void replica::stop_service(out& o) {
-  if (gate_ != nullptr)
-    gate_->give_up_before(time_point::max(), o);
+  if (confirmation_)
+    confirmation_->give_up(payload{quarantine_.reason()}, o);
   intake_.stop(o);
   ask_for_barrier(reads_.stop(), o);
   // send_now: refusing service reveals nothing.

@@ -48,7 +48,7 @@ inline constexpr timer_tag expire_cuts{43};
 
 }  // namespace replica_timers
 
-class confirmation_gate;
+class result_confirmation;
 
 inline constexpr std::string_view why_disputed = "the members' states differ, and no majority agrees; not "
                                                  "executed. Start the missing members, or see quorate doctor";
@@ -61,7 +61,7 @@ struct replica_view {
   const epoch_roster& roster;
   const peer_progress& peers;
   const quorate::quarantine& quarantine;
-  confirmation_gate* gate = nullptr;  ///< null unless the replica knows its program
+  result_confirmation* confirmation = nullptr;  ///< null unless the replica knows its program
   bool is_disputed =
       false;  ///< the members' states differ, and neither a majority nor a person has chosen one
 

@@ -40,7 +40,7 @@ void result_agreement::advance(log_index next) {
 }
 
 std::vector<node_id> result_agreement::missing_voters(const situation& at) const {
-  if (!wait_ || agrees_on_results(*at.programs))
+  if (!wait_ || agrees_on_results(*at.programs) || at.shows_only_confirmed)
     return {};
   auto missing = at.members;
   std::erase_if(missing, [this](node_id member) { return !leader_.is_silent(member); });
@@ -49,7 +49,7 @@ std::vector<node_id> result_agreement::missing_voters(const situation& at) const
 
 std::size_t result_agreement::quorum(const situation& at) const {
   const auto least = majority{at.members.size()}.size();
-  if (agrees_on_results(*at.programs))
+  if (agrees_on_results(*at.programs) || at.shows_only_confirmed)
     return least;
   return std::max(least, at.members.size() - (at.next < waived_below_ ? missing_voters(at).size() : 0));
 }

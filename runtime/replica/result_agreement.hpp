@@ -11,7 +11,7 @@ namespace quorate {
 
 /// The result is the one that another replica has applied, or else the one that the members vote for. A majority is enough
 /// where the state says that they agree on results. Elsewhere a member may have executed the batch and acknowledged it by
-/// itself, so all must vote.
+/// itself, so all must vote, unless it shows only confirmed results.
 /// Invariant: a replica that has voted on a batch does not execute it by itself, and one that has executed it does not vote.
 /// Source: docs/internals/programs.md.
 class result_agreement {
@@ -21,7 +21,8 @@ public:
     std::vector<node_id> sources = {};  ///< other nodes that may have applied more
     bool is_sound = true;
     bool is_stopping = false;
-    duration patience{};  ///< after which a member counts as absent
+    bool shows_only_confirmed = false;  ///< by the state before the batch
+    duration patience{};                ///< after which a member counts as absent
     duration round_trip{};
   };
   struct advice {

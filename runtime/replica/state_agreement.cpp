@@ -64,20 +64,6 @@ void state_agreement::heard(node_id from, log_index at, std::uint64_t hash) {
     told.erase(told.begin());
 }
 
-log_index state_agreement::agreed_now() const {
-  if (own_.empty())
-    return agreed_;
-  const auto& newest = own_.back();
-  const auto votes = std::ranges::count_if(members_, [&](node_id member) {
-    const auto told = told_.find(member);
-    if (told == told_.end())
-      return member == self_;
-    const auto hash = told->second.find(newest.first);
-    return hash != told->second.end() && hash->second == newest.second;
-  });
-  return majority{members_.size()}.reached(static_cast<std::size_t>(votes)) ? newest.first : agreed_;
-}
-
 void state_agreement::sound_again(node_id member) {
   told_.erase(member);
   strayed_.erase(member);

@@ -58,8 +58,6 @@ public:
 
   /// The last index at which a majority, this node among it, had the same state.
   [[nodiscard]] log_index agreed() const { return agreed_; }
-  /// The same, or this node's newest index if a majority has told its hash there. It needs no `judge`.
-  [[nodiscard]] log_index agreed_now() const;
   /// Members whose states were seen to differ from this node's.
   [[nodiscard]] const std::set<node_id>& differing() const { return differing_; }
 

@@ -2,7 +2,7 @@
 #include "runtime/replica/state_watchers.hpp"
 
 #include "runtime/access/view_with_rules.hpp"
-#include "runtime/replica/confirmation_gate.hpp"
+#include "runtime/replica/result_confirmation.hpp"
 #include "runtime/shards/shard_count.hpp"
 
 #include <algorithm>
@@ -32,12 +32,10 @@ std::optional<state_moved> end_of_streams_at_seal(const replica_view& group) {
 
 /// A view has events, and so waits for a confirmation. An error waits behind such a view.
 void send_to_feed(state_moved news, const replica_view& group, replica_out& o) {
-  auto* gate = group.gate;
-  if (gate == nullptr || gate->is_open() || (!news.view && !gate->holds_messages()))
+  auto* confirmation = group.confirmation;
+  if (confirmation == nullptr || confirmation->is_open() || (!news.view && !confirmation->holds_messages()))
     return o.send_now(group.self(), std::move(news));
-  static const payload unconfirmed{"no majority has confirmed this node's state"};
-  auto instead = box::of(news.view ? state_moved{nullptr, news.at, errc::no_quorum, unconfirmed} : news);
-  gate->send(group.self(), box::of(std::move(news)), std::move(instead), o);
+  confirmation->hold(group.self(), box::of(std::move(news)), group, o);
 }
 
 }  // namespace

@@ -40,6 +40,8 @@ public:
   [[nodiscard]] std::uint32_t level() const override;
   [[nodiscard]] bool has_services() const override { return is_services_machine(parts_.machine); }
   [[nodiscard]] const state_machine* hosted_machine() const override { return parts_.instance.get(); }
+  [[nodiscard]] crash_notes* crashes() const override { return parts_.host.program().crashes.get(); }
+  [[nodiscard]] call_prober* probes() const override { return parts_.host.program().probes.get(); }
   [[nodiscard]] const pool_interface* find_pool(std::string_view name) const override;
   [[nodiscard]] std::vector<std::string> pool_names() const override;
   [[nodiscard]] status check_route(std::string_view path) const override;

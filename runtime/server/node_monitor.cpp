@@ -213,6 +213,15 @@ std::optional<health_check> node_monitor::pool_check() const {
   return pools.hosted.empty() ? std::nullopt : std::optional{pool_readiness(pools)};
 }
 
+std::optional<health_check> node_monitor::release_check(bool awaits_samples) const {
+  if (!parts_.host->program().probes)
+    return std::nullopt;
+  const auto is_new =
+      !was_ready_ || std::chrono::steady_clock::now() - ready_at_.load() < release_sampled_for;
+  return figures_of_programs(parts_.host->figures().replica, parts_.host->shard_figures())
+      .release_check(awaits_samples && is_new);
+}
+
 std::vector<health_check> node_monitor::readiness(const status_board::contents& board) const {
   readiness_facts f{
       .self = facts_.self, .stopping = stopping_, .journal_syncing_for = storage_.journal->syncing_for()};
@@ -221,8 +230,10 @@ std::vector<health_check> node_monitor::readiness(const status_board::contents& 
   if (const auto certificates = expiries(has_peers); !certificates.empty())
     f.certificate = certificate_check(certificates);
   auto all = readiness_checks(board, f);
-  if (completes_start(all))
+  if (!was_ready_ && completes_start(all)) {
+    ready_at_ = std::chrono::steady_clock::now();
     was_ready_ = true;
+  }
   if (const auto view = parts_.host->shard_view(); view && spec_.observe.shutdown_delay > duration{} &&
                                                    view->map->is_draining(facts_.self) &&
                                                    view->map->held_by(facts_.self).empty())
@@ -404,7 +415,11 @@ std::string node_monitor::actor_status() const {
 program_figures node_monitor::figures_of_programs(const replica_stats& cluster,
                                                   const shard_board::contents& shards) const {
   const auto& own = parts_.host->program();
-  return program_figures::of(own.id, own.crashes.get(), cluster, shards);
+  auto figures = program_figures::of(own.id, own.crashes.get(), cluster, shards);
+  figures.restarts = own.restarts;
+  figures.has_probes = own.probes != nullptr;
+  figures.probe_crashes = own.probes ? own.probes->crashes() : 0;
+  return figures;
 }
 
 std::string node_monitor::programs(bool with_keys) const {

@@ -94,6 +94,7 @@ public:
   [[nodiscard]] bool has_been_ready() const override { return was_ready_ || completes_start(checks(false)); }
   [[nodiscard]] health_check shard_check() const override;
   [[nodiscard]] std::optional<health_check> pool_check() const override;
+  [[nodiscard]] std::optional<health_check> release_check(bool awaits_samples) const override;
   [[nodiscard]] cluster_status status_of_cluster() const override;
   [[nodiscard]] cluster_status executed_status() const override;
   [[nodiscard]] std::string cluster_identity() const override;
@@ -154,6 +155,7 @@ private:
   std::vector<port_figures> ports_;
   std::atomic<bool> stopping_ = false;
   mutable std::atomic<bool> was_ready_ = false;
+  mutable std::atomic<std::chrono::steady_clock::time_point> ready_at_;  ///< set before `was_ready_`
   std::shared_ptr<console_board> console_;  ///< shared with the logger, which may outlive the node
   std::shared_ptr<transport_accounts> accounts_ = std::make_shared<transport_accounts>();
   std::shared_ptr<outcome_counts> client_commands_ = std::make_shared<outcome_counts>();

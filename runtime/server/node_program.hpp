@@ -13,6 +13,7 @@ namespace quorate {
 /// The ID covers the executable and the shared objects with handlers: their build IDs, or else their code. The file "handler-notes" in
 /// `data_dir` is made only for a program with user code. If it cannot be used, a crashing call is not refused, and the log says so.
 [[nodiscard]] program_settings program_of_node(const cluster_spec& spec, const node_setup& node,
-                                               const std::filesystem::path& data_dir, node_logger& log);
+                                               bool has_pools, const std::filesystem::path& data_dir,
+                                               node_logger& log);
 
 }  // namespace quorate

@@ -446,7 +446,10 @@ void running_node::assembly::start_roles(const http_options& http) {
   node_host_setup h;
   h.node = node_of_spec(boot_.spec, boot_.self, disk->disk(), disk->boot(), setup_.machine);
   modules_.mode->configure_roles(h.node);
-  h.node.program = program_of_node(boot_.spec, h.node, disk->path(), log_);
+  h.node.program =
+      program_of_node(boot_.spec, h.node, setup_.pools && !setup_.pools->empty(), disk->path(), log_);
+  h.node.program.probes = h.node.program.crashes ? setup_.probes : nullptr;
+  h.node.program.restarts = setup_.crash_restarts;
   h.node.timings.flush_every = staggered(h.node.timings.flush_every, boot_.self.id);
   state_ = std::make_unique<latched_store>(*state, failure_);
   h.node.state = state_.get();
@@ -483,7 +486,8 @@ void running_node::assembly::start_roles(const http_options& http) {
   };
   pools_.lease_clock = [](time_point now) { return time_since_boot(now); };
   h.pools = std::make_shared<pool_host>(pool_host_setup{setup_.pools, pools_, setup_.node, setup_.pool_system,
-                                                        true, setup_.pool_keyspace, 0, monitor_->outlet()});
+                                                        true, setup_.pool_keyspace, 0, monitor_->outlet(),
+                                                        h.node.program.crashes});
   monitor_->instrument(h);
   connect_replies(h);
   // Reported like a failed read, because a write also fails after a compaction could not read its input.

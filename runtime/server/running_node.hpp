@@ -23,6 +23,7 @@ struct settings;
 
 struct node_modules;
 struct pool_definition;
+class call_prober;
 class node_monitor;
 
 struct running_node_setup {
@@ -55,6 +56,8 @@ struct running_node_setup {
       nullptr;                       ///< runs their instances, and outlives the node; null: one of its own
   std::string pool_keyspace = {};    ///< the handle_options::keyspace of the instances
   std::string join_token_file = {};  ///< has an administrator's token, for members' HTTP ports without TLS
+  std::shared_ptr<call_prober> probes = {};  ///< may be null
+  unsigned crash_restarts = 0;               ///< of this process, for the metrics
 };
 
 /// What a node needs from its owner. The functions are called on any of the node's threads, so they must not stop or

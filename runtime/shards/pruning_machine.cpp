@@ -73,6 +73,9 @@ public:
   [[nodiscard]] bool is_quick(const command_view& command) const override {
     return !is_prune_command(command) && machine_wrapper::is_quick(command);
   }
+  [[nodiscard]] bool calls_user_code(const command_view& command) const override {
+    return !is_prune_command(command) && machine_wrapper::calls_user_code(command);
+  }
   [[nodiscard]] bool needs_time(const command_view& command) const override {
     return !is_prune_command(command) && machine_wrapper::needs_time(command);
   }

@@ -108,6 +108,10 @@ public:
       body->insert(0, command.body.substr(0, command.body.size() - own->body.size()));
     return body;
   }
+  [[nodiscard]] bool calls_user_code(const command_view& command) const override {
+    const auto own = without_scope(command);
+    return own && machine_wrapper::calls_user_code(*own);
+  }
   [[nodiscard]] bool is_quick(const command_view& command) const override {
     const auto own = without_scope(command);
     return !own || machine_wrapper::is_quick(*own);

@@ -179,7 +179,8 @@ struct cluster_spec {
   std::vector<std::string> allowed_hosts = {};
   std::string program_id = {};  ///< replaces the build ID, for different builds that compute the same results
   std::string program_settings = {};  ///< extends it, for settings that change results
-  bool confirm_results = false;  ///< a majority agrees on each result of user code, even with equal programs
+  /// Unset: results of user code are shown once a majority has the same. True: it also votes on each. False: they do not wait.
+  std::optional<bool> confirm_results = {};
 
   /// The node called `wanted`, or null.
   [[nodiscard]] const node_spec* find(std::string_view wanted) const;

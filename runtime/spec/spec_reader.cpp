@@ -180,7 +180,8 @@ status spec_reader::read_names() {
                                  std::pair{"cluster.program-settings", &spec_.program_settings}})
     if (const auto* value = value_at(path); value != nullptr)
       *to = caf::get<std::string>(*value);
-  read_flag("cluster.confirm-results", spec_.confirm_results);
+  if (const auto* value = value_at("cluster.confirm-results"); value != nullptr)
+    spec_.confirm_results = caf::get<bool>(*value);
   if (auto problem = known("protocol", known_.protocols, spec_.protocol))
     return problem;
   if (auto problem = known("balancer", known_.balancers, spec_.balancer))

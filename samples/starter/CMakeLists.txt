@@ -17,8 +17,6 @@ endif()
 add_executable(starter main.cpp)
 # fast_node adds node_runtime's allocator and link order. Leave it out with a sanitizer.
 target_link_libraries(starter PRIVATE $<$<CONFIG:Release>:quorate::fast_node> quorate::quorate)
-# Without a build ID, a node reads all its code at each start to identify its program.
-target_link_options(starter PRIVATE LINKER:--build-id)
 
 find_package(doctest REQUIRED)
 enable_testing()

@@ -35,6 +35,10 @@ struct log_book final : effect_driver {
   void set_timer(const timer_effect&) override { said += "timer\n"; }
   void cancel_timer(const cancel_effect&) override { said += "cancel\n"; }
   void read(read_effect&&) override { said += "read\n"; }
+  bool await_writes() override {
+    said += "await\n";
+    return true;
+  }
   void note(note_effect&&) override { said += "note\n"; }
 
   std::string take() { return std::exchange(said, {}); }
@@ -46,6 +50,22 @@ struct log_book final : effect_driver {
 };
 
 }  // namespace
+
+TEST_CASE("a send can wait for lazy saves to be written, without a sync") {
+  gate g{space};
+  log_book book;
+  outbox_of_tokens o;
+  for (std::uint64_t id = 1; id <= 2; ++id) {
+    o.save_lazy("a", "1");
+    o.send_box_once_written({n1}, box::of(barrier{token{id}}));
+    g.run(o, book);
+    CHECK(book.take() == "lazy 1 as 0\nawait\n");
+  }
+  g.written(book);
+  CHECK(book.take() == "send 1\n");
+  g.written(book);
+  CHECK(book.take() == "send 2\n");
+}
 
 TEST_CASE("a send waits for the saves before it, and only for those") {
   gate g{space};

@@ -71,12 +71,7 @@ struct Everything {
                    lines, gaps, choice, checked, source)
 };
 
-// Clang, which runs the linter, cannot list the values of an enum without a fixed underlying type.
-#ifdef __clang__
-enum flags : unsigned { readable = 1, writable = 2, hidden = 1 << 20 };
-#else
 enum flags { readable = 1, writable = 2, hidden = 1 << 20 };
-#endif
 enum class mark : char { comma = ',', quote = '\'' };
 enum class code : int { below = -3, not_found = 404, far = 5'000 };
 QUORATE_ENUM(flags)

@@ -9,6 +9,7 @@ import subprocess
 import sys
 from pathlib import Path
 
+from crashes import crashes
 from inspection import entities, traces
 from quiet_streams import streams
 from releases import releases
@@ -129,8 +130,19 @@ def latency(options: argparse.Namespace, report: Report) -> Rows:
     return rows
 
 
+def confirmation(options: argparse.Namespace, report: Report) -> Rows:
+    smoke = ["--smoke"] if options.smoke else []
+    rates = json.loads(subprocess.check_output(
+        [BUILD / "tests/bench/typed_load", *smoke, "--confirmation", "--protocol", options.protocol]))
+    return [["a lone command with confirmation / without", f"{1000 / rates['measured_1']:.2f} ms",
+             f"{1000 / rates['baseline_1']:.2f} ms", report.goal(1 / rates["ratio_1"], at_most=1.4)],
+            ["the same with 256 in flight", f"{rates['measured_256']:,.0f} /s",
+             f"{rates['baseline_256']:,.0f} /s", report.goal(rates["ratio_256"], at_least=0.9)]]
+
+
 PARTS = {part.__name__: part for part in (handle, streams, messages, timers, wait, workers, busy, lateness)}
 PARTS |= {part.__name__: part for part in (checkout, steps, latency, entities, traces, releases)}
+PARTS |= {part.__name__: part for part in (confirmation, crashes)}
 
 
 def main() -> int:

@@ -2,7 +2,9 @@
 // Compares the throughput of a typed handle with that of the byte API. Both send the same command to the same three
 // durable nodes, with 256 requests outstanding, in alternating rounds. The nodes are copies of this program.
 //
-// Usage: typed_load [--smoke] [--protocol NAME]
+// With --confirmation, it compares two clusters instead, of which one does not confirm results, and prints JSON.
+//
+// Usage: typed_load [--smoke] [--confirmation] [--protocol NAME]
 #include "quorate/quorate.hpp"
 #include "runtime/client/client.hpp"
 #include "runtime/process.hpp"
@@ -13,6 +15,7 @@
 #include <atomic>
 #include <cmath>
 #include <deque>
+#include <format>
 #include <future>
 #include <iostream>
 
@@ -41,7 +44,7 @@ struct page_counter {
 /// A closed loop: each response causes a new request until the time is up.
 class load {
 public:
-  explicit load(steady::duration length) : end_(begin_ + length) {}
+  explicit load(steady::duration length, int open = outstanding) : end_(begin_ + length), open_(open) {}
 
   [[nodiscard]] Increment next() { return {"page " + std::to_string(sent_++ % 1000)}; }
   /// Counts a response. \returns whether to send another request
@@ -67,7 +70,7 @@ private:
   std::atomic<std::uint64_t> sent_ = 0;
   std::atomic<std::uint64_t> succeeded_ = 0;
   std::atomic<std::uint64_t> failed_ = 0;
-  std::atomic<int> open_ = outstanding;
+  std::atomic<int> open_;
   std::promise<void> done_;
 };
 
@@ -128,6 +131,53 @@ void compare(bool smoke, const std::string& protocol) {
   std::cout << "median ratio: " << std::lround(100 * ratios[ratios.size() / 2]) << " % (goal: 80 %)\n";
 }
 
+class measured_cluster {
+public:
+  measured_cluster(const std::string& protocol, const std::string& settings)
+      : nodes_{{.more_spec = settings,
+                .protocol = protocol,
+                .program = std::filesystem::read_symlink("/proc/self/exe")}} {
+    if (!nodes_.start())
+      throw std::runtime_error{nodes_.report()};
+    client_.emplace(
+        quorate::client_options::to("processes", "127.0.0.1:" + std::to_string(nodes_.peer_port(1))));
+  }
+
+  double rate(steady::duration length, int open) {
+    auto& work = loads_.emplace_back(length, open);
+    for (auto i = 0; i < open; ++i)
+      send_bytes(*client_, work);
+    return work.rate();
+  }
+
+private:
+  quorate::testing::process_cluster nodes_;
+  std::deque<load> loads_;
+  std::optional<quorate::client> client_;
+};
+
+void compare_confirmation(bool smoke, const std::string& protocol) {
+  measured_cluster confirming{protocol, ""};
+  measured_cluster plain{protocol, "confirm-results = false"};
+  const auto median = [](std::vector<double> values) {
+    std::ranges::sort(values);
+    return values[values.size() / 2];
+  };
+  for (const auto open : {1, outstanding}) {
+    std::vector<double> with;
+    std::vector<double> without;
+    std::vector<double> ratios;
+    for (auto round = 0; round < (smoke ? 1 : 21); ++round) {
+      with.push_back(confirming.rate(400ms, open));
+      without.push_back(plain.rate(400ms, open));
+      ratios.push_back(with.back() / without.back());
+    }
+    std::cout << std::format(R"({}"measured_{}":{},"baseline_{}":{},"ratio_{}":{})", open == 1 ? "{" : ",",
+                             open, median(with), open, median(without), open, median(ratios));
+  }
+  std::cout << "}\n";
+}
+
 }  // namespace
 
 int main(int argc, char** argv) try {
@@ -138,15 +188,18 @@ int main(int argc, char** argv) try {
                                 {.actors = {quorate::replicate<page_counter, Increment>("visits")}});
   }
   auto smoke = false;
+  auto* measure = &compare;
   std::string protocol = "mencius";
   for (std::size_t i = 0; i < arguments.size(); ++i)
     if (arguments[i] == "--smoke")
       smoke = true;
+    else if (arguments[i] == "--confirmation")
+      measure = &compare_confirmation;
     else if (arguments[i] == "--protocol" && i + 1 < arguments.size())
       protocol = arguments[++i];
     else
-      throw std::invalid_argument{"usage: typed_load [--smoke] [--protocol NAME]"};
-  compare(smoke, protocol);
+      throw std::invalid_argument{"usage: typed_load [--smoke] [--confirmation] [--protocol NAME]"};
+  measure(smoke, protocol);
   return 0;
 } catch (const std::exception& e) {
   std::cerr << "typed_load: " << e.what() << "\n";

@@ -137,13 +137,14 @@ TEST_CASE("a node that gets too few descriptors says so and ends" * doctest::ski
              10) > 4);
 }
 
-TEST_CASE("a node that somebody aborts says so, with exit code 1, also with its log off") {
+TEST_CASE("a node that somebody aborts says so, and ends by that signal, also with its log off") {
   process_cluster cluster{lone_node("off")};
   REQUIRE(cluster.start());
   cluster.signal(1, SIGABRT);
   const auto end = cluster.await_end(1, 5s);
   REQUIRE(end);
-  CHECK(fault_of_end(*end, cluster.log_lines(1, "")) == "");
+  CHECK(*end == process_end{-1, SIGABRT});
+  CHECK(cluster.log_lines(1, "a library aborted").size() == 1);
   CHECK(cluster.log_lines(1, "").size() == 1);
 }
 

@@ -2,6 +2,7 @@
 // A bank whose releases make the usual mistakes.
 #pragma once
 
+#include "actors/handler_guard.hpp"
 #include "quorate/test_cluster.hpp"
 #include "runtime/embed/local_cluster.hpp"
 
@@ -12,7 +13,7 @@ namespace programs_test {
 struct Deposit {
   std::string name;
   std::int64_t amount = 0;
-  std::string mistake = {};  ///< "crash", "flaky" or "clock"
+  std::string mistake = {};  ///< "crash", "flaky", "clock", or "elusive", which spares probes
   std::string forward_to = {};
   QUORATE_FIELDS(Deposit, name, amount, mistake, forward_to)
 };
@@ -60,6 +61,7 @@ inline std::int64_t& wall_clock_ticks() {
   return ticks;
 }
 
+/// Of nodes, and not of their probes.
 inline int& crash_count() {
   static int count = 0;
   return count;
@@ -79,12 +81,15 @@ inline int& flaky_call_count() {
 struct release {
   std::int64_t fee = 0;
   bool is_fixed = false;
+  bool is_broken = false;  ///< every deposit crashes
 
   void make(const std::string& mistake) const {
     flaky_call_count() += mistake == "flaky" ? 1 : 0;
-    if (is_fixed || (mistake != "crash" && (mistake != "flaky" || flaky_crashes_left()-- <= 0)))
+    const auto is_probe = quorate::handler_guard::current()->is_probe();
+    if (!is_broken && (is_fixed || (mistake != "crash" && (mistake != "elusive" || is_probe) &&
+                                    (mistake != "flaky" || flaky_crashes_left()-- <= 0))))
       return;
-    ++crash_count();
+    crash_count() += is_probe ? 0 : 1;
     quorate::test_cluster::crash_in_handler();
   }
 };
@@ -148,16 +153,28 @@ struct splitting_cluster : quorate::test_cluster {
   void split(const std::string& keyspace, std::uint32_t shards) {
     const_cast<quorate::local_cluster&>(local_nodes()).split_keyspace(keyspace, shards, [](const auto&) {});
   }
+  /// Unlike `crash`, it is no power loss: the node keeps what it has written without a sync.
+  void kill(int node) { const_cast<quorate::local_cluster&>(local_nodes()).crash(id_of(node), SIZE_MAX); }
+  /// The keys of the calls that have crashed this node's samples.
+  [[nodiscard]] std::vector<std::string> failed_samples(int node) const {
+    std::vector<std::string> keys;
+    for (const auto& [group, shard] : local_nodes().shard_figures(id_of(node)).replicas)
+      if (shard.replica.programs && shard.replica.programs->failed_sample)
+        keys.push_back(shard.replica.programs->failed_sample->key());
+    return keys;
+  }
 };
 
 struct bank {
-  explicit bank(std::uint64_t seed = 1, int nodes = 3, const std::string& protocol = "mencius")
+  explicit bank(std::uint64_t seed = 1, int nodes = 3, const std::string& protocol = "mencius",
+                bool has_probes = true)
       : cluster{{.nodes = nodes,
                  .protocol = protocol,
                  .handles = {.timeout = 60s},
                  .seed = seed,
                  .shards = 2,
-                 .repairs_replicas = true},
+                 .repairs_replicas = true,
+                 .has_probes = has_probes},
                 program()} {
     crash_count() = 0;
     flaky_crashes_left() = 0;
@@ -186,6 +203,11 @@ struct bank {
   splitting_cluster cluster;
   quorate::actor_handle<accounts> money = cluster.actor<accounts>("accounts");
   quorate::workflow_handle<transfers> runs = cluster.workflow<transfers>("transfers");
+};
+
+/// Its nodes are like embedded ones.
+struct bank_without_probes : bank {
+  explicit bank_without_probes(int nodes = 3) : bank{1, nodes, "mencius", false} {}
 };
 
 inline bool has_text(const std::string& text, std::string_view part) {

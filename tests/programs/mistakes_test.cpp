@@ -49,15 +49,27 @@ TEST_CASE("a crashing command is refused and named, and repeating it ends no nod
     CHECK(crash_count() == nodes);
     CHECK(b.look("bob").amount == 5);
     CHECK(b.deposit({"ada", 1}).amount == 1);
+    CHECK(b.deposit({"bob", 1}).amount == 6);
     CHECK(b.cluster.handler_faults() == faults{{true, "accounts", "programs_test::Deposit", "bob"}});
 
     b.cluster.resume_handlers();
-    CHECK(b.deposit({"bob", 1}).amount == 6);
+    b.refused({"bob", 1, "crash"});
+    CHECK(crash_count() == 2 * nodes);
   }
 }
 
+TEST_CASE("without probes, a crashing command suspends its key") {
+  bank_without_probes b;
+  b.refused({"bob", 1, "crash"});
+  CHECK(has_text(b.refused({"bob", 1}), "is suspended"));
+  CHECK(b.deposit({"ada", 1}).amount == 1);
+  CHECK(crash_count() == 3);
+  b.cluster.resume_handlers();
+  CHECK(b.deposit({"bob", 1}).amount == 1);
+}
+
 TEST_CASE("a member that a call has crashed alone is named, and takes the others' results from then on") {
-  bank b;
+  bank_without_probes b;
   const auto calls_of_deposit = [&b] {
     flaky_call_count() = 0;
     b.deposit({"bob", 1, "flaky"});
@@ -82,7 +94,7 @@ TEST_CASE("a member that a call has crashed alone is named, and takes the others
 
 TEST_CASE("a call that has crashed a majority is suspended, although one member has executed it") {
   for (const auto& key : {std::string{"bob"}, std::string(500, 'k')}) {
-    bank b;
+    bank_without_probes b;
     flaky_crashes_left() = 2;
     b.deposit({key, 1, "flaky"});
     b.cluster.run_for(5s);
@@ -92,25 +104,11 @@ TEST_CASE("a call that has crashed a majority is suspended, although one member 
 }
 
 TEST_CASE("a new program ends the suspensions") {
-  bank b;
+  bank_without_probes b;
   b.refused({"bob", 1, "crash"});
   b.cluster.roll_out(program({.is_fixed = true}));
   CHECK(b.cluster.handler_faults().empty());
   CHECK(b.deposit({"bob", 1, "crash"}).amount == 1);
-}
-
-TEST_CASE("a message type that crashes for many keys is suspended as a whole") {
-  bank b;
-  for (auto key = 0; key < 20; ++key)
-    b.refused({"key" + std::to_string(key), 1, "crash"});
-  CHECK(crash_count() == 2 * 3 * 3);  // three keys in each shard
-  const auto error = b.refused({"ada", 1});
-  CHECK(has_text(error, "for several keys"));
-  CHECK(!has_text(error, "key0"));
-  // Timers of other keys go on.
-  REQUIRE(b.cluster.call(b.money, Remind{"ada", {"ada", 7}}));
-  b.cluster.skip(2s);
-  CHECK(b.look("ada").amount == 7);
 }
 
 TEST_CASE("a crashing timer becomes a dead letter, and the other timers of its batch run") {
@@ -146,22 +144,10 @@ TEST_CASE("a crash stops one run, which continues with a fixed program") {
   CHECK(b.look("bob").amount == 10);
 }
 
-TEST_CASE("a crashing command waits for a member that may have executed it") {
-  bank b;
-  b.cluster.crash(3);
-  const auto reply = b.cluster.request(b.money, Deposit{"bob", 1, "crash"});
-  b.cluster.run_for(45s);
-  CHECK(!reply.ready());
-  CHECK(crash_count() == 2);
-  b.cluster.restart(3);
-  CHECK(!reply.get());
-  CHECK(b.deposit({"ada", 1}).amount == 1);
-}
-
 TEST_CASE("a handler that reads a clock is named, the replicas become equal, and it keeps working") {
   for (const auto nodes : {2, 3, 5}) {
     bank b{1, nodes};
-    b.deposit({"ada", 10, "clock", "bob"});
+    static_cast<void>(b.cluster.call(b.money, Deposit{"ada", 10, "clock", "bob"}));
     b.cluster.run_for(10s);
     CHECK(b.cluster.handler_faults() == faults{{false, "accounts", "programs_test::Deposit", "ada"}});
     const auto account = b.deposit({"ada", 10, "clock", "bob"});
@@ -179,7 +165,7 @@ TEST_CASE("a handler that reads a clock is named, the replicas become equal, and
 TEST_CASE("nodes that crash just after a handler has read a clock start again") {
   for (const auto nodes : {1, 3}) {
     bank b{1, nodes};
-    const auto account = b.deposit({"ada", 10, "clock"});
+    const auto reply = b.cluster.request(b.money, Deposit{"ada", 10, "clock"});
     b.cluster.run_for(1s);
     for (auto node = 1; node <= nodes; ++node)
       b.cluster.crash(node);
@@ -187,7 +173,7 @@ TEST_CASE("nodes that crash just after a handler has read a clock start again") 
       b.cluster.restart(node);
     b.cluster.run_for(10s);
     CHECK(b.look("ada").amount == 10);
-    CHECK((nodes > 1 || b.look("ada") == account));
+    CHECK((nodes > 1 || b.look("ada") == *reply.get()));
   }
 }
 
@@ -195,7 +181,7 @@ TEST_CASE("a dispute that returns whenever it is cleared uses up no repairs") {
   bank b;
   for (auto round = 0; round < 5; ++round) {
     b.cluster.resume_handlers();
-    b.deposit({"ada", 10, "clock", "bob"});
+    static_cast<void>(b.cluster.call(b.money, Deposit{"ada", 10, "clock", "bob"}));
     b.cluster.run_for(10s);
   }
   b.cluster.crash(1);

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Crash notes, records, the inquiry and the gate, each by itself.
+#include "runtime/framework/replicated/query_guard.hpp"
 #include "runtime/messages/local_messages.hpp"
 #include "runtime/replica/batch_guard.hpp"
 #include "runtime/replica/confirmation_gate.hpp"
 #include "runtime/replica/dispute_inquiry.hpp"
+#include "runtime/replica/hash_witnesses.hpp"
 
 #include <doctest/doctest.h>
 
@@ -20,13 +22,16 @@ public:
   template <class Work>
   void die_in(bool is_query, Work work) {
     const auto live = memory_;
-    crash_notes::slot slot{&*notes, group_id{7}, log_index{9}, is_query};
+    crash_notes::slot slot{&*notes, group_id{7}, log_index{9},
+                           is_query ? crash_notes::slot_use::query : crash_notes::slot_use::batch};
     work(slot);
     memory_.reset(new crash_notes::word[crash_notes::word_count]);
     for (std::size_t i = 0; i < crash_notes::word_count; ++i)
       memory_.get()[i] = live.get()[i].load();
     start();
   }
+  /// The error of a query.
+  std::optional<std::string> ask(const guarded_call& call) { return query_guard{&*notes, 1}.enter(call, {}); }
   void start(std::uint64_t program = 1) { notes.emplace(memory_, program); }
 
   std::optional<crash_notes> notes;
@@ -104,20 +109,87 @@ TEST_CASE("a death outside a call, a death in a query, and a crash of another pr
   CHECK(node.notes->crashes().empty());
 }
 
+TEST_CASE("a death with a known culprit blames no other call, and neither does one in a probe") {
+  noted_node node;
+  for (auto round = 0; round < 3; ++round) {
+    node.die_in(false, [&](crash_notes::slot& slot) {
+      slot.enter_handler(deposit);
+      crash_notes::slot other{&*node.notes, group_id{8}, log_index{1}, crash_notes::slot_use::batch};
+      other.enter_handler({"bank", "Other", std::to_string(round)});
+      other.mark_crash();
+    });
+    node.die_in(false, [](crash_notes::slot& slot) { slot.enter_probe(deposit); });
+  }
+  CHECK(!node.notes->has_crash(group_id{7}, log_index{9}));
+  CHECK(!node.notes->crashes_of_type(deposit, false));
+  CHECK(node.notes->crashes_of_type({"bank", "Other", "any"}, false) == 3);
+}
+
+TEST_CASE("a type stays suspect across restarts, but not with another program") {
+  noted_node node;
+  node.notes->add_suspect("bank", "Deposit");
+  node.start();
+  CHECK(node.notes->crashes_of_type(deposit, false) == 0);
+  CHECK(!node.notes->crashes_of_type(deposit, true));
+  CHECK(!node.notes->crashes_of_type({"bank", "Other", ""}, false));
+  CHECK(node.notes->crashes_of_type({"bank", "Other", "", 0, true, true}, false));
+  node.start(2);
+  CHECK(!node.notes->has_suspect_commands());
+}
+
+TEST_CASE("slow queries of one type become suspect after two deaths") {
+  noted_node node;
+  for (const auto* key : {"ada", "bob"}) {
+    CHECK(node.notes->suspects().empty());
+    node.die_in(true, [&](crash_notes::slot& slot) {
+      slot.enter_handler({"bank", "Get", key});
+      node.notes->age_queries(std::chrono::milliseconds{100});
+    });
+  }
+  CHECK(node.notes->crashes_of_type({"bank", "Get", "cy"}, true) == 0);
+  CHECK(!node.ask({"bank", "Get", "ada"}));
+}
+
+TEST_CASE("aborting a call in a probe does not end the node") {
+  noted_node node;
+  crash_notes::slot slot{&*node.notes, group_id{7}, log_index{9}, crash_notes::slot_use::batch};
+  slot.enter_probe(deposit);
+  CHECK(!node.notes->mark_running(group_id{7}));
+  CHECK(slot.is_probe_aborted());
+  slot.enter_probe(deposit);
+  CHECK(!slot.is_probe_aborted());
+}
+
+TEST_CASE("members confirm a state at different indices, also before this replica has it") {
+  const std::vector<member> members{{node_id{1}, {}, {}}, {node_id{2}, {}, {}}, {node_id{3}, {}, {}}};
+  hash_witnesses witnesses;
+  witnesses.matches(node_id{1}, log_index{9});
+  witnesses.matches(node_id{4}, log_index{9});
+  CHECK(witnesses.confirmed(members) == log_index{0});
+  witnesses.matches(node_id{2}, log_index{4});
+  CHECK(witnesses.confirmed(members) == log_index{4});
+  witnesses.ahead(node_id{3}, log_index{10}, 77);
+  witnesses.ahead(node_id{3}, log_index{11}, 78);
+  witnesses.reached(log_index{10}, 1);
+  CHECK(witnesses.confirmed(members) == log_index{4});
+  witnesses.reached(log_index{11}, 78);
+  CHECK(witnesses.confirmed(members) == log_index{9});
+}
+
 TEST_CASE("a query that has crashed is refused for its key, and after three keys for all") {
   noted_node node;
   for (const auto* key : {"ada", "bob", "cy"}) {
-    CHECK(!query_guard{*node.notes, "request"}.enter({"bank", "Get", "dan"}));
+    CHECK(!node.ask({"bank", "Get", "dan"}));
     node.die_in(true, [key](crash_notes::slot& slot) {
       slot.enter_handler({"bank", "Get", key});
       slot.mark_crash();
     });
-    CHECK(query_guard{*node.notes, "request"}.enter({"bank", "Get", key}));
+    CHECK(node.ask({"bank", "Get", key}));
   }
-  CHECK(query_guard{*node.notes, "request"}.enter({"bank", "Get", "dan"}));
-  CHECK(!query_guard{*node.notes, "request"}.enter({"bank", "List", "ada"}));
+  CHECK(node.ask({"bank", "Get", "dan"}));
+  CHECK(!node.ask({"bank", "List", "ada"}));
   node.notes->forget_queries();
-  CHECK(!query_guard{*node.notes, "request"}.enter({"bank", "Get", "ada"}));
+  CHECK(!node.ask({"bank", "Get", "ada"}));
 }
 
 TEST_CASE("a query that hangs can be counted as crashed, and the next one in its slot is young") {
@@ -126,18 +198,20 @@ TEST_CASE("a query that hangs can be counted as crashed, and the next one in its
   node.die_in(true, [&node](crash_notes::slot& slot) {
     slot.enter_handler({"bank", "Get", "ada"});
     {
-      const query_guard earlier{*node.notes, "request"};
+      query_guard earlier{&*node.notes, 1};
+      CHECK(!earlier.enter_request());
       node.notes->age_queries(seconds{6});
       CHECK(node.notes->queries_older_than(seconds{5}).size() == 2);
     }
-    const query_guard later{*node.notes, "request"};
+    query_guard later{&*node.notes, 1};
+    CHECK(!later.enter_request());
     node.notes->age_queries(seconds{1});
     const auto marked = node.notes->mark_queries_older_than(seconds{5});
     REQUIRE(marked.size() == 1);
     CHECK(marked[0].running_for == seconds{7});
   });
-  CHECK(query_guard{*node.notes, "request"}.enter({"bank", "Get", "ada"}));
-  CHECK(!query_guard{*node.notes, "request"}.refusal());
+  CHECK(node.ask({"bank", "Get", "ada"}));
+  CHECK(!query_guard{&*node.notes, 1}.enter_request());
 }
 
 TEST_CASE("a crash while the programs differ suspends its call, unless another program has crashed") {
@@ -222,7 +296,9 @@ TEST_CASE("the gate holds messages until their state is confirmed, and keeps the
     return numbers;
   };
   const auto send = [&](std::uint64_t number) {
-    gate.send(node_id{1}, box::of(replica_load{number}), box::of(replica_load{9}), o);
+    gate.send(
+        node_id{1}, box::of(replica_load{number}),
+        [](const box&, const payload&) { return box::of(replica_load{9}); }, {}, o);
   };
   send(1);
   CHECK(sent() == "1");
@@ -234,7 +310,7 @@ TEST_CASE("the gate holds messages until their state is confirmed, and keeps the
   CHECK(sent().empty());
   gate.confirm(log_index{7}, o);
   CHECK(sent() == "2");
-  gate.give_up_before(time_point::max(), o);
+  gate.give_up_before(time_point::max(), {}, o);
   CHECK(sent() == "9");
   CHECK(!gate.is_open());
 }

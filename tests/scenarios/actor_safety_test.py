@@ -55,9 +55,11 @@ def groups_with_programs(node):
 
 
 def last_line(node):
-    """Waits until the node has ended with a failure."""
-    assert node.process.wait(TIMEOUT_SECONDS) != 0
-    return node.log().splitlines()[-1]
+    """Waits until the node has ended with a failure or restarted itself, and returns its last line before that."""
+    wait_until("the crash", lambda: node.process.poll() or node.crash_restarts())
+    lines = node.log().splitlines()
+    restart = next((at for at, line in enumerate(lines) if "has restarted itself" in line), len(lines))
+    return lines[restart - 1]
 
 
 def send_to_dying_node(node, scope, message, how):
@@ -210,7 +212,7 @@ class Crashes(unittest.TestCase):
             add(nodes[0], SHARDED, 5)
             with ThreadPoolExecutor() as pool:
                 pool.submit(send_to_dying_node, nodes[0], SHARDED, "Fail", "abort")
-                crashed = wait_until("a crash", lambda: [node for node in nodes if node.process.poll()])
+                crashed = wait_until("a crash", lambda: [node for node in nodes if node.crash_restarts()])
                 self.assertRegex(last_line(crashed[0]),
                                  self.NAMED + r'\d+ \(shard \d of the keyspace "books"\)')
                 for node in nodes:

@@ -90,6 +90,22 @@ class CheckoutMistakes(unittest.TestCase):
         self.assertIn("has crashed or hung", self.show(order)["reason"])
         self.await_orders()
 
+    def test_a_thousand_orders_meet_a_null_pointer_while_a_node_is_down(self):
+        self.supervisor.lose(self.cluster.nodes[2])
+        self.turns = itertools.cycle(self.cluster.nodes[:2])
+        with self.load(), ThreadPoolExecutor(8) as pool:
+            self.await_orders()
+            list(pool.map(self.place, (f"null-{number}" for number in range(1000))))
+            for number in range(0, 1000, 37):
+                wait_until("the run to stop", lambda n=number: self.show(f"null-{n}")["status"] == "stopped")
+            self.await_orders()
+        wait_until("all runs to stop", lambda: 'quorate_workflow_stopped_runs{workflow="checkout"} 1000'
+                   in self.insist("GET", "/metrics").body.decode())
+        for order, _ in self.orders:
+            wait_until(f"{order} to be paid", lambda order=order: self.show(order).get("status_text") == "paid")
+        self.assertEqual(self.add("stock", "lamp"), PLENTY - len(self.orders))
+        self.assertLessEqual(max(self.supervisor.restarts.values()), 1)
+
     def test_all_money_and_stock_are_accounted_for(self):
         with self.load():
             self.roll_out("fee", FEE="1")
@@ -109,7 +125,8 @@ class CheckoutMistakes(unittest.TestCase):
             self.await_finding('"clock" has had different results')
             wait_until("the clock's run to stop", lambda: self.show("clock")["status"] == "stopped")
             self.await_orders()
-        self.assertEqual(set(self.supervisor.restarts.values()), {2})
+        # After the first crash, runs are tried in probes, which are aborted instead.
+        self.assertEqual(set(self.supervisor.restarts.values()), {1})
 
         # Each replay computes another message, which is accepted for one turn.
         def is_paid(order):

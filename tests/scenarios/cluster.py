@@ -123,6 +123,10 @@ class Node:
     def log(self):
         return self.cluster.log(self.name)
 
+    def crash_restarts(self):
+        """How often its processes have restarted themselves after a crash of user code."""
+        return self.log().count("has restarted itself after a crash")
+
     def connect(self, identity="admin", etcd=False):
         """Returns an HTTP connection. `identity` names a certificate in certs/; None presents none."""
         address = self.etcd_address if etcd else self.address

@@ -144,14 +144,12 @@ class DevProgramTest(unittest.TestCase):
         self.assertEqual(self.ask("actor", "call", "--keyspace=seats", "seats", "Owner", '{"seat":"A1"}'),
                          '"nobody"')
 
-    def test_a_crash_is_shown_and_the_repair_starts_the_nodes(self):
+    def test_a_crash_is_shown_and_its_repair_is_rolled_out(self):
         self.build_fragile("")
         self.start()
         self.assertEqual(self.add(), 1)
         self.attempt("actor", "call", "ledger", "Fail", '{"how":"abort"}')
-        # The third node may not learn that the command was decided.
-        for _ in range(2):
-            self.await_note(r'(n\d) has exited with code \d+\n(quorate: \1 \| .*\n)*?.*"fragile.Fail"')
+        self.await_note("fragile.Fail of the actor ledger .* has crashed")
         self.build_fragile("repaired")
         self.await_note("all nodes run the new build")
         self.assertEqual(self.add(), 2)
@@ -181,7 +179,7 @@ class DevProgramTest(unittest.TestCase):
         self.build(f"RELEASE=random exec '{FRAGILE}'")
         self.start()
         self.ask("keyspace", "create", "books", "--machine=services", "--shards=1", "--wait=1m")
-        self.add("--keyspace=books")
+        self.attempt("actor", "call", "--keyspace=books", "ledger", "Add", '{"amount":1}')
         self.await_note("fragile.Add of the actor ledger .* different results .*keyspace books")
         self.assertEqual(self.attempt("doctor").returncode, 1)
 

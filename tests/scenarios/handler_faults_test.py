@@ -23,13 +23,13 @@ def reached(request):
 
 
 class FaultCase(unittest.TestCase):
-    def open(self, size=3, settings="", tls=False, **environment):
+    def open(self, size=3, settings="", tls=False, first_amount=5, **environment):
         self.cluster = self.enterContext(Cluster(size, settings=settings, tls=tls))
         self.supervisor = self.enterContext(Supervisor(self.cluster, program=PROGRAM, **environment))
         self.node = self.cluster.nodes[0]
         create_keyspace(self.node, size)
-        for scope in PLAIN, SHARDED:
-            add(self.node, scope, 5)
+        for scope in (PLAIN, SHARDED) if first_amount else ():
+            add(self.node, scope, first_amount)
 
     def cli(self, *arguments, code=0):
         result = self.cluster.cli("--timeout=60s", *arguments)
@@ -64,11 +64,14 @@ class FaultCase(unittest.TestCase):
 class Crashes(FaultCase):
     def test_a_crashing_command_restarts_each_node_once_and_is_shown_everywhere(self):
         self.open(tls=True)
-        for count, scope in enumerate((PLAIN, SHARDED), 1):
+        for scope in PLAIN, SHARDED:
             send_to_dying_node(self.node, scope, "Fail", "abort")
             self.check_refused(scope, "Fail", how="abort")
             self.check_totals(scope, 5)
-            self.assertEqual(self.supervisor.restarts, {"n1": count, "n2": count, "n3": count})
+            self.assertEqual(self.supervisor.restarts, {"n1": 1, "n2": 1, "n3": 1})
+            self.assertFalse(self.supervisor.exits)
+        self.assertEqual(self.node.gauge("handler_restarts_total"), 1)
+        self.assertGreater(self.node.gauge("handler_probe_crashes_total"), 0)
         wait_until("the metric", lambda: self.node.gauge("handler_suspensions") == 2)
         self.assertIn('with the key "all" has crashed or hung in group 0', self.cli("doctor", code=1))
         with contextlib.closing(self.node.connect()) as connection:
@@ -81,16 +84,18 @@ class Crashes(FaultCase):
         page = self.node.ok("GET", "/programs", identity="eve").json()
         self.assertNotIn("key", page["groups"][0]["suspensions"][0])
 
-        self.assertEqual(self.cli("program", "resume").count("ended\t"), 2)
         self.assertEqual(call(self.node, PLAIN, "Fail", how="none").status, 200)
+        self.assertEqual(self.cli("program", "resume").count("ended\t"), 2)
+        self.assertEqual(self.node.ok("GET", "/programs").json()["suspects"], [])
 
     def test_every_kind_of_crash_is_refused_also_in_an_embedded_node(self):
-        for how, mode in [("recursion", {}), ("abort", {"EMBEDDED": "1"})]:
+        for how, mode in [("recursion", {}), ("exit", {}), ("memory", {}), ("abort", {"EMBEDDED": "1"})]:
             with self.subTest(how=how, **mode):
                 self.open(1, **mode)
                 send_to_dying_node(self.node, SHARDED, "Fail", how)
                 self.check_refused(SHARDED, "Fail", how=how)
                 self.check_totals(SHARDED, 5)
+                self.assertEqual(self.supervisor.restarts.total(), 1)
                 self.doCleanups()
 
     def test_a_crashing_command_of_a_state_machine_is_refused(self):
@@ -104,32 +109,33 @@ class Crashes(FaultCase):
             refusal = reached(lambda: send("abort"))
             self.assertIn("a request to the state machine", refusal.json()["message"].lower())
         self.assertEqual(reached(lambda: send("+")).body, b"k=2")
-        # A machine gets several commands at once, so finding the faulty one may take a second crash.
-        self.assertEqual(len(self.supervisor.restarts), 3)
-        self.assertLessEqual(max(self.supervisor.restarts.values()), 2)
+        self.assertEqual(self.supervisor.restarts, {"n1": 1, "n2": 1, "n3": 1})
         self.assertIn('with the key "k"', self.await_finding("suspension"))
 
-    def test_a_crashing_query_is_suspended_on_its_node(self):
-        self.open(1)
-        send_to_dying_node(self.node, PLAIN, "Ask", "abort")
-        self.check_refused(PLAIN, "Ask", how="abort")
-        self.assertEqual(self.supervisor.restarts.total(), 1)
-        self.assertIn("is a query that has crashed n1", self.await_finding("suspension"))
-        self.cli("program", "resume")
-        self.assertEqual(call(self.node, PLAIN, "Ask", how="none").status, 200)
+    def test_a_crashing_query_is_refused_and_without_probes_suspended(self):
+        for mode, sound_status in ({}, 200), ({"NO_PROBES": "1"}, 400):
+            with self.subTest(**mode):
+                self.open(1, **mode)
+                send_to_dying_node(self.node, PLAIN, "Ask", "abort")
+                self.check_refused(PLAIN, "Ask", how="abort")
+                self.assertEqual(call(self.node, PLAIN, "Ask", how="none").status, sound_status)
+                self.assertEqual(self.supervisor.restarts.total(), 1)
+                self.assertEqual("no probes can be started" in self.node.log(), bool(mode))
+                self.assertIn("has crashed n1 outside a command", self.await_finding("suspension"))
+                self.cli("program", "resume")
+                self.assertEqual(call(self.node, PLAIN, "Ask", how="none").status, 200)
+                self.doCleanups()
 
-    def test_a_refusal_without_a_lost_member_needs_an_administrator(self):
-        self.open()
+    def test_without_confirmation_a_refusal_without_a_lost_member_needs_an_administrator(self):
+        self.open(settings="confirm-results = false")
         self.supervisor.lose(self.cluster.nodes[2])
         send_to_dying_node(self.node, PLAIN, "Fail", "abort")
         self.assertIn("group 0 waits for n3", self.await_finding("unconfirmed_result"))
         self.cli("program", "force")
         self.check_refused(PLAIN, "Fail", how="abort")
         add(self.node, PLAIN, 1)
-        # It crashes in the call as well, and then follows the others.
-        lost = self.cluster.nodes[2].start(program=PROGRAM)
-        self.assertNotEqual(lost.process.wait(60), 0)
-        self.assertEqual(total(lost.start(program=PROGRAM), PLAIN), 6)
+        self.assertEqual(reached(lambda lost=self.cluster.nodes[2].start(program=PROGRAM):
+                                 call(lost, PLAIN, "Total")).json(), 6)
 
 
 class Hangs(FaultCase):
@@ -141,16 +147,23 @@ class Hangs(FaultCase):
             wait_until("the calls", lambda: len(self.findings("hanging_handler")) == 3)
             self.assertGreater(self.node.gauge("handler_running_seconds"), 0)
             self.cli("program", "abort")
-        self.check_refused(PLAIN, "Stall", file="/")
+        self.check_totals(PLAIN, 5)
+        # The next one hangs only the probes.
+        with ThreadPoolExecutor(1) as pool:
+            pool.submit(self.stall, PLAIN)
+            wait_until("the calls", lambda: len(self.findings("hanging_handler")) == 3)
+            self.cli("program", "abort")
         self.check_totals(PLAIN, 5)
         self.assertEqual(self.supervisor.restarts.total(), 3)
 
     def test_a_timeout_aborts_it(self):
         self.open(1, settings="timeouts { handler = 2s }")
         self.stall(SHARDED)
-        self.check_refused(SHARDED, "Stall", file="/")
+        self.check_refused(SHARDED, "Stall", file="/missing")
         self.assertIn("has exceeded cluster.timeouts.handler", self.node.log())
-        self.check_totals(SHARDED, 5)
+        self.assertEqual(call(self.node, SHARDED, "Stall", file="/").status, 200)
+        self.check_totals(SHARDED, 6)
+        self.assertEqual(self.supervisor.restarts.total(), 1)
 
     def test_a_query_that_hangs_is_named_and_aborted(self):
         for settings in "", "timeouts { handler = 2s }":
@@ -163,7 +176,10 @@ class Hangs(FaultCase):
                     self.assertGreaterEqual(self.node.gauge("handler_running_seconds"), 5)
                     self.cli("program", "abort")
                 self.await_restarts(1)
-                self.check_refused(SHARDED, "Await", file="/")
+                self.assertEqual(reached(lambda: call(self.node, SHARDED, "Await", file="/")).status, 200)
+                if settings:
+                    self.check_refused(SHARDED, "Await", file="/missing")
+                self.assertEqual(self.supervisor.restarts.total(), 1)
                 self.doCleanups()
 
     def test_a_call_that_hangs_on_one_node_is_not_suspended(self):
@@ -182,7 +198,9 @@ class Hangs(FaultCase):
 
 class Disputes(FaultCase):
     def test_a_handler_that_is_not_deterministic_is_named_and_keeps_working(self):
-        self.open(RELEASE="random")
+        self.open(first_amount=0, RELEASE="random")
+        for scope in PLAIN, SHARDED:
+            self.assertIn(call(self.node, scope, "Add", amount=5).status, (200, 504))
         wait_until("the disputes", lambda: len(self.findings("dispute")) == 2)
         self.assertIn('fragile.Add of the actor ledger with the key "all"', self.findings("dispute")[0])
         for scope in PLAIN, SHARDED:
@@ -197,7 +215,7 @@ class Disputes(FaultCase):
         self.supervisor.lose(self.cluster.nodes[2])
         for node in self.cluster.nodes[:2]:
             self.supervisor.replace(node, program=PROGRAM, RELEASE="random")
-        add(self.node, PLAIN, 1)
+        self.assertIn(b"no majority agrees", call(self.node, PLAIN, "Add", amount=1).body)
         self.await_finding("undecided_dispute")
         unknown = self.node.request("POST", "/programs/winner?node=n9")
         self.assertIn("must name a node", unknown.json()["message"])

@@ -114,7 +114,7 @@ class MachineSetupTest(unittest.TestCase):
         fatal = [] if "san.so" in libraries else [signal.SIGQUIT, signal.SIGSEGV]
         with Cluster(1, tls=False) as cluster:
             [node] = cluster.nodes
-            for number, code in [(signal.SIGABRT, 1), *((one, 128 + one) for one in fatal)]:
+            for number, code in [(one, 128 + one) for one in (signal.SIGABRT, *fatal)]:
                 start_inside(node, cluster.config(), "unshare", "--pid", "--kill-child")
                 parent = node.wait_until_ready().process.pid
                 os.kill(int(Path(f"/proc/{parent}/task/{parent}/children").read_text()), number)

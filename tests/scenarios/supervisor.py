@@ -11,7 +11,7 @@ class Supervisor:
     def __init__(self, cluster, **settings):
         resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
         self.cluster = cluster
-        self.restarts = collections.Counter()
+        self.exits = collections.Counter()
         self._settings = {node: settings for node in cluster.nodes}
         self._lock = threading.Lock()
         self._done = threading.Event()
@@ -26,12 +26,18 @@ class Supervisor:
         self._done.set()
         self._thread.join()
 
+    @property
+    def restarts(self):
+        """By node: its exits, and how often it has restarted itself."""
+        return self.exits + collections.Counter({node.name: node.crash_restarts()
+                                                 for node in self.cluster.nodes})
+
     def _watch(self):
         while not self._done.wait(0.05):
             with self._lock:
                 for node, settings in self._settings.items():
                     if node.process.poll() is not None:
-                        self.restarts[node.name] += 1
+                        self.exits[node.name] += 1
                         node.start(**settings)
 
     def replace(self, node, **settings):

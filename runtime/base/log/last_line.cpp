@@ -43,6 +43,7 @@ std::atomic<std::size_t> name_size{0};
 std::atomic<bool> named{false};
 std::atomic<pid_t> ending{0};  ///< the thread that ends the process
 std::atomic<bool> exit_expected{false};
+std::atomic<void (*)(int) noexcept> crash_restart{nullptr};
 
 /// A line in memory of its own; what does not fit is left out.
 class short_line {
@@ -119,18 +120,29 @@ void claim_the_end() noexcept {
     ::pause();
 }
 
-[[noreturn]] void end_after_crash(std::string_view why, std::string_view detail = {}) noexcept {
+/// Returns if the process has to end after all.
+void restart_if_blamed(int signal) noexcept {
+  if (auto* restart = crash_restart.load(); restart != nullptr && crash_notes::has_new_crash())
+    restart(signal);
+}
+
+/// Without a `signal`, the exit code is 1.
+[[noreturn]] void end_after_crash(std::string_view why, std::string_view detail = {},
+                                  int signal = 0) noexcept {
   handler_guard::mark_crash();
   claim_the_end();
   say(why, detail, line_form::of_log, true);
+  restart_if_blamed(signal);
+  if (signal != 0)
+    end_by_signal(signal);
   ::_exit(could_not_go_on);
 }
 
 /// Ends the process, and adds what a library has printed just before.
-[[noreturn]] void end_for_library(std::string_view why) noexcept {
+[[noreturn]] void end_for_library(std::string_view why, int signal = 0) noexcept {
   std::array<char, detail_bytes_max> said;
   const auto size = take_library_output(said.data(), said.size());
-  end_after_crash(why, {said.data(), size});
+  end_after_crash(why, {said.data(), size}, signal);
 }
 
 void out_of_memory() {
@@ -159,7 +171,7 @@ void out_of_memory() {
 }
 
 void aborted(int) {
-  end_for_library("a library aborted: ");
+  end_for_library("a library aborted: ", SIGABRT);
 }
 
 void used_up_time(int) {
@@ -192,16 +204,20 @@ void crashed(int signal, siginfo_t* info, void*) {
   if (signal != SIGQUIT)
     handler_guard::mark_crash();
   // Says it once, whatever crashes while it does.
-  pid_t nobody = 0;
-  if (ending.compare_exchange_strong(nobody, ::gettid()))
+  if (pid_t first = 0; ending.compare_exchange_strong(first, ::gettid())) {
     say("terminated by signal: ", ::sigdescr_np(signal), line_form::of_log, true);
+    if (signal != SIGQUIT)
+      restart_if_blamed(signal);
+  } else if (first != ::gettid() && signal != SIGQUIT) {
+    claim_the_end();  // the first thread may be about to restart the process
+  }
   // The kernel drops a raised signal for process 1 of a container. Only a faulting instruction, which runs
   // again after this handler, ends that process.
   const auto recurs = info->si_code > 0 && (signal == SIGSEGV || signal == SIGILL || signal == SIGFPE ||
                                             (signal == SIGBUS && info->si_code != BUS_MCEERR_AO));
-  if (::getpid() == 1 && !recurs)
-    ::_exit(signal_exit_base + signal);
-  ::raise(signal);
+  if (!recurs)
+    end_by_signal(signal);
+  std::signal(signal, SIG_DFL);
 }
 
 void handle(int signal, void (*handler)(int)) noexcept {
@@ -225,7 +241,22 @@ void last_lines_to(int fd, std::string_view node) noexcept {
 void end_process(std::string_view why, std::string_view detail) noexcept {
   claim_the_end();
   say(why, detail, line_form::of_log);
+  restart_if_blamed(0);
   ::_exit(could_not_go_on);
+}
+
+void on_handler_crash(void (*restart)(int signal) noexcept) noexcept {
+  crash_restart = restart;
+}
+
+void end_by_signal(int signal) noexcept {
+  std::signal(signal, SIG_DFL);
+  sigset_t only;
+  sigemptyset(&only);
+  sigaddset(&only, signal);
+  ::pthread_sigmask(SIG_UNBLOCK, &only, nullptr);
+  ::raise(signal);
+  ::_exit(signal_exit_base + signal);  // process 1 of a container gets here
 }
 
 void replace_process(const char* program, char* const* arguments, char* const* environment) noexcept {
@@ -251,7 +282,7 @@ void install_endings() noexcept {
   use_signal_stacks();
   struct sigaction action = {};
   action.sa_sigaction = &crashed;
-  action.sa_flags = static_cast<int>(SA_SIGINFO | SA_RESETHAND | SA_ONSTACK);
+  action.sa_flags = SA_SIGINFO | SA_ONSTACK;
   for (const auto signal : {SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGTRAP, SIGSYS, SIGQUIT})
     ::sigaction(signal, &action, nullptr);
 }

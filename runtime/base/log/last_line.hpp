@@ -25,10 +25,17 @@ enum class line_form : bool { of_program, of_log };
 void say_last(std::string_view line, line_form form) noexcept;
 
 /// Makes whatever ends a process say so in one line: no memory (std::new_handler), exceptions that nobody takes,
-/// abort(), a broken invariant and exit() of a library end it with exit code 1; SIGSEGV and its like as ever, by
+/// a broken invariant and exit() of a library end it with exit code 1; abort(), SIGSEGV and their like end it by
 /// the signal, after the line. The line names the command or query that the thread was executing. In a query of a
 /// user's machine, a lack of memory throws std::bad_alloc instead.
 void install_endings() noexcept;
+
+/// From now on, a process that ends because of a call of user code calls `restart` after its last line, while its other threads
+/// that crash wait. `signal` is 0 if there is none. `restart` is async-signal-safe, or null.
+void on_handler_crash(void (*restart)(int signal) noexcept) noexcept;
+
+/// Ends the process as this signal does by default. Async-signal-safe.
+[[noreturn]] void end_by_signal(int signal) noexcept;
 
 /// Ends the process with `exit_code` and this last line, unless it has ended by itself after so many seconds. Needs no
 /// thread, which there may be none for. \pre `line` lives for ever

@@ -69,7 +69,9 @@ std::variant<etcd_start, help_text, failure> start_from(const etcd_mode::flag_va
     return std::move(*failed);
   auto spec = etcd_mode::spec_of(flags, resolved, registered_names());
   // A restart after damage is not the operator's request.
-  if (auto failed = is_used && self_restarts() == 0 ? force_new_cluster(resolved, spec.warnings) : status{})
+  if (auto failed = is_used && self_restarts() + crash_restarts() == 0
+                        ? force_new_cluster(resolved, spec.warnings)
+                        : status{})
     return std::move(*failed);
   if (resolved.logs_to_stdout)
     ::dup2(STDOUT_FILENO, STDERR_FILENO);

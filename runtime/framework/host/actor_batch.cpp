@@ -67,6 +67,23 @@ std::uint64_t digest_of_call(const machine_answer& answer, const store_batch& wr
   return digest;
 }
 
+/// A node's command needs no scope in a shard. `command` is null for a letter.
+command_view lone_command_for(const command_effects::cause& why, const command_view* command,
+                              std::string& body) {
+  auto alone =
+      command != nullptr ? *command : command_view{.id = {}, .key = {}, .body = {}, .time_ms = why.time_ms};
+  if (command != nullptr) {
+    body = to_service(actor_service, command->body).view();
+  } else {
+    effect_wire::Request request;
+    *request.mutable_probe() = *why.letter;
+    body = encode_effects_request(request).view();
+  }
+  alone.kind = command_kind::node;
+  alone.body = body;
+  return alone;
+}
+
 /// Returns the response to a worker that may mean another shard by this one's number.
 std::optional<machine_answer> check_consumed_shards(const effect_wire::Request::Consume& request,
                                                     const effect_wire::Head& head, std::uint32_t shards) {
@@ -118,7 +135,7 @@ machine_answer actor_batch::execute(const command_view& command) {
       invoke(type, *envelope,
              {command.time_ms, identity_of(index_.value, command.id.session.value, command.id.number.value),
               true, command.who, nullptr, &*envelope},
-             false);
+             false, &command);
   if (envelope->awaits_event && answer.code == errc::ok)
     answer.body = encode_stream_position(last_event, at_.shard);
   return answer;
@@ -187,7 +204,8 @@ const actor_batch::command_type& actor_batch::look_up(const actor_envelope& enve
 }
 
 machine_answer actor_batch::invoke(const command_type& type, const actor_envelope& envelope,
-                                   const command_effects::cause& why, bool is_local) {
+                                   const command_effects::cause& why, bool is_local,
+                                   const command_view* command) {
   ENSURE(type.handler != nullptr, "the enabled command " + quoted(envelope.message_name) + " has no handler");
   // A letter that was addressed before a move, or to a class without a keyspace, has no other place to go.
   if (type.may_be_elsewhere && !is_local &&
@@ -198,7 +216,8 @@ machine_answer actor_batch::invoke(const command_type& type, const actor_envelop
     return run_and_commit(type, envelope, why, is_local);
   const guarded_call call{envelope.actor, type.handler->name, envelope.key.value_or(""),
                           why.identity,   why.is_client,      type.is_workflow};
-  if (auto refusal = guard_->enter(call))
+  const auto alone = [&why, command](std::string& body) { return lone_command_for(why, command, body); };
+  if (auto refusal = guard_->enter(call, alone))
     return {errc::invalid_command, std::move(*refusal)};
   try {
     auto answer = run_and_commit(type, envelope, why, is_local);
@@ -305,7 +324,11 @@ machine_answer actor_batch::execute_request(const command_view& command) {
   if (!parsed || (command.kind != command_kind::node && !parsed->has_consume() && !parsed->has_repair()))
     return malformed_envelope();
   const auto& request = *parsed;
-  if (request.has_ack())
+  if (request.has_probe() && (guard_ == nullptr || !guard_->is_probe()))
+    return malformed_envelope();
+  if (request.has_probe())
+    static_cast<void>(run_letter(request.probe(), command.time_ms));
+  else if (request.has_ack())
     acknowledge(request);
   else if (schema_wire::Schema offered; request.has_schema() && state_.level() >= schema_level)
     return {offered.ParseFromString(request.schema()) && is_well_formed(offered) &&
@@ -511,7 +534,7 @@ machine_answer actor_batch::try_letter(const effect_wire::Letter& letter, const 
     return {};
   }
   try {
-    auto answer = invoke(type, envelope, why, letter.has_timer() || letter.returned());
+    auto answer = invoke(type, envelope, why, letter.has_timer() || letter.returned(), nullptr);
     if (answer.code == errc::invalid_command)
       note_failure(letter, answer.body);
     return answer;

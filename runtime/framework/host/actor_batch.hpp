@@ -58,8 +58,10 @@ private:
   [[nodiscard]] command_type describe(std::string_view actor, std::string_view message,
                                       std::uint32_t enabled);
   [[nodiscard]] const command_type& look_up(const actor_envelope& envelope);
+  /// `command` is null for a letter.
   [[nodiscard]] machine_answer invoke(const command_type& type, const actor_envelope& envelope,
-                                      const command_effects::cause& why, bool is_local);
+                                      const command_effects::cause& why, bool is_local,
+                                      const command_view* command);
   /// The part of `invoke` that follows the guard's consent.
   [[nodiscard]] machine_answer run_and_commit(const command_type& type, const actor_envelope& envelope,
                                               const command_effects::cause& why, bool is_local);

@@ -150,7 +150,7 @@ machine_answer actor_host::query(std::string_view request, const store_view& vie
   if (feature.has_foreign_rows)
     call.is_foreign = foreign_row_test(shard_, shards_, view);
   if (auto* guard = handler_guard::current())
-    if (auto refusal = guard->enter({envelope->actor, handler->name, envelope->key.value_or("")}))
+    if (auto refusal = guard->enter({envelope->actor, handler->name, envelope->key.value_or("")}, {}))
       return {errc::invalid_command, std::move(*refusal)};
   return run_metered_query(*handler, call, meter.of(*actor, *handler), lap_timer{meters_->clock});
 }
@@ -245,6 +245,10 @@ const message_handler* actor_host::find_handler(const actor_envelope& envelope) 
   return actor == nullptr ? nullptr : actor->find(envelope.message_name);
 }
 
+bool actor_host::calls_user_code(const command_view& command) const {
+  return !command.body.starts_with(lease_request_tag) && !is_schema_request(command.body);
+}
+
 std::optional<std::string> actor_host::user_query_type(std::string_view request) const {
   const auto envelope = parse_envelope(request);
   if (!envelope || find_handler(*envelope) == nullptr)
@@ -261,8 +265,13 @@ bool actor_host::frees_space(const command_view& command) const {
   }
   const auto envelope = parse_envelope(command.body);
   const auto* handler = envelope ? find_handler(*envelope) : nullptr;
+  if (handler == nullptr || !handler->frees_space)
+    return false;
+  if (auto* guard = handler_guard::current();
+      guard != nullptr && guard->enter({envelope->actor, handler->name, envelope->key.value_or("")}, {}))
+    return false;
   try {
-    return handler != nullptr && handler->frees_space && handler->frees_space(envelope->message);
+    return handler->frees_space(envelope->message);
   } catch (const std::exception&) {
     return false;
   }

@@ -88,6 +88,8 @@ public:
   void prune(machine_state& state) const override;
 
   [[nodiscard]] bool is_built_in() const override { return actors_->empty(); }
+  /// Also without actors, since other members may have some.
+  [[nodiscard]] bool calls_user_code(const command_view& command) const override;
   [[nodiscard]] std::optional<std::string> user_query_type(std::string_view request) const override;
 
   [[nodiscard]] feature_set features() const override;

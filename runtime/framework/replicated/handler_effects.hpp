@@ -49,6 +49,11 @@ inline constexpr std::string_view thrown = "The handler threw an exception.";
 inline constexpr std::string_view malformed = " is malformed, or does not match the request's key.";
 inline constexpr std::string_view misplaced = "; use its default handle, ";
 inline constexpr std::string_view suspended = ", and is suspended; see quorate program status.";
+inline constexpr std::string_view crashed = ", and was not executed; see quorate program status.";
+
+[[nodiscard]] constexpr bool is_of_crash(std::string_view reason) {
+  return reason.ends_with(suspended) || reason.ends_with(crashed);
+}
 
 }  // namespace failure_texts
 

@@ -9,6 +9,7 @@
 #include "runtime/framework/pools/instances/pool_host.hpp"
 #include "runtime/members/founding.hpp"
 #include "runtime/members/membership.hpp"
+#include "runtime/node/guarded_admission.hpp"
 #include "runtime/node/shell/keyspace_streams.hpp"
 #include "runtime/node/shell/node_runner.hpp"
 #include "runtime/node/shell/peer_intake.hpp"
@@ -161,7 +162,7 @@ node_host::node_host(caf::actor_system& system, node_host_setup setup)
                                setup.rules,
                                setup.client_commands,
                                setup.node.machine,
-                               setup.node.make_machine,
+                               with_guarded_admission(setup.node.make_machine, setup.node.machine, program_),
                                setup.access};
   service.identity = setup.identity;
   service.has_pool_roles = pools_ != nullptr;

@@ -17,6 +17,8 @@ namespace quorate {
 
 class access_control;
 class state_machine;
+class call_prober;
+class crash_notes;
 struct pool_interface;
 
 /// Commands, queries and event streams. Thread-safe, and no function blocks.
@@ -53,6 +55,9 @@ public:
   [[nodiscard]] virtual bool has_services() const = 0;
   /// An instance of the node's state machine, for its functions that any thread may call. May be null.
   [[nodiscard]] virtual const state_machine* hosted_machine() const { return nullptr; }
+  /// For a query_guard around the program's code. Both may be null.
+  [[nodiscard]] virtual crash_notes* crashes() const { return nullptr; }
+  [[nodiscard]] virtual call_prober* probes() const { return nullptr; }
   /// Returns this program's pool or singleton of that name, or null. It lives as long as the backend.
   [[nodiscard]] virtual const pool_interface* find_pool(std::string_view /*name*/) const { return nullptr; }
   /// Returns the names of all of them.

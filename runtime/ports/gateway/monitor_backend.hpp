@@ -36,6 +36,10 @@ public:
   [[nodiscard]] virtual health_check shard_check() const { return {"shards"}; }
   /// Returns its second check; nothing if the node runs no pool.
   [[nodiscard]] virtual std::optional<health_check> pool_check() const { return std::nullopt; }
+  /// Returns its third check, of a new release's samples. With `awaits_samples`, it fails until there has been time for some.
+  [[nodiscard]] virtual std::optional<health_check> release_check(bool /*awaits_samples*/) const {
+    return std::nullopt;
+  }
   /// Returns the metrics in Prometheus' text format.
   [[nodiscard]] virtual std::string metrics() const = 0;
   /// Like `metrics`, but the figures of the HTTP port are those of the last `sample`, and etcd's series are added.

@@ -77,8 +77,9 @@ struct detail::simulation_owner::parts {
     });
   }
 
-  [[nodiscard]] local_options node_options() {
+  [[nodiscard]] local_options node_options(bool has_probes) {
     local_options options;
+    options.has_probes = has_probes;
     options.deterministic = true;
     options.seed = seed;
     options.logger = [this](severity level, node_id, std::string_view role, const std::string& line) {
@@ -174,13 +175,12 @@ test_cluster::test_cluster(const test_options& options, std::vector<replicated_a
     : test_cluster(std::in_place, cluster_program{std::move(actors)}, options) {}
 
 test_cluster::test_cluster(std::in_place_t, const cluster_program& program, const test_options& options)
-    : simulation_owner(options.seed), quorate::cluster(
-                                          program,
-                                          std::make_unique<local_options>(parts_->node_options()).get(),
-                                          parts_->scheduler.system(),
-                                          {options.nodes, options.protocol, options.handles, options.shards,
-                                           options.balancer, options.sync, options.protocol_options,
-                                           options.balancer_options, options.sync_options}),
+    : simulation_owner(options.seed),
+      quorate::cluster(
+          program, std::make_unique<local_options>(parts_->node_options(options.has_probes)).get(),
+          parts_->scheduler.system(),
+          {options.nodes, options.protocol, options.handles, options.shards, options.balancer, options.sync,
+           options.protocol_options, options.balancer_options, options.sync_options}),
       response_time_max_(2 * options.handles.timeout + std::chrono::seconds{30}) {
   terminate_scope::install_handler();
   parts_->repairs_replicas = options.repairs_replicas;
@@ -248,7 +248,8 @@ void test_cluster::roll_out(const std::vector<replicated_actor>& actors,
 }
 
 void test_cluster::crash_in_handler() {
-  is_crashing_on_purpose = true;
+  const auto* guard = handler_guard::current();
+  is_crashing_on_purpose = guard == nullptr || !guard->is_probe();
   handler_guard::mark_crash();
   // Like a failed read, it ends the node even if the handler catches the exception.
   execution_scope::note_storage_failure();

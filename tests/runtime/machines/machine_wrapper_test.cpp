@@ -110,6 +110,10 @@ public:
     record("is_built_in");
     return {};
   }
+  [[nodiscard]] bool calls_user_code(const command_view& command) const override {
+    record("calls_user_code", command);
+    return {};
+  }
   [[nodiscard]] bool is_quick(const command_view& command) const override {
     record("is_quick", command);
     return {};
@@ -269,6 +273,7 @@ std::vector<std::string> call_all_hooks(machine_wrapper& machine, std::string_vi
       [&] { return machine.needs_time(command); },
       [&] { return machine.without_trace(command, 0); },
       [&] { return machine.is_built_in(); },
+      [&] { return machine.calls_user_code(command); },
       [&] { return machine.is_quick(command); },
       [&] { return machine.user_query_type(request); },
       [&] { return machine.awaits_conversion(1, state, 6); },

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A node whose actor has bugs, for actor_safety_test.py. RELEASE selects a variant of the program. With EMBEDDED
-// set, it runs an embedded_node. CUSTOM_SERVICE adds a state machine, and CUSTOM_ROUTES the GET endpoints that it lists.
+// set, it runs an embedded_node. CUSTOM_SERVICE adds a state machine, CUSTOM_ROUTES the GET endpoints that it lists, and
+// KEYED an actor and virtual actors with many keys.
 #include "actors/sanitized.hpp"
 #include "quorate/node.hpp"
+#include "quorate/pool.hpp"
 #include "quorate/replicate.hpp"
 #include "runtime/ports/http/pages/pages.hpp"
 #include "runtime/process.hpp"
@@ -15,11 +17,14 @@
 
 #include <unistd.h>
 
+#include <csignal>
 #include <cstdio>
 #include <cstdlib>
 #include <list>
 #include <sstream>
 #include <thread>
+
+QUORATE_MESSAGES(fragile::Risk)
 
 namespace {
 
@@ -42,6 +47,13 @@ void misbehave(const std::string& how) {
     std::fputs(std::string(std::size_t{1} << 60, 'x').c_str(), stderr);
   if (how == "abort")
     std::abort();
+  // A node with a sanitizer leaves SIGSEGV to it.
+  if (how == "null")
+    static_cast<void>(std::raise(quorate::sanitized ? SIGABRT : SIGSEGV));
+  if (how == "exit")
+    std::exit(0);
+  for (std::list<std::string> eaten; how == "eat" && eaten.size() < 48;)
+    eaten.emplace_back(16 << 20, 'x');
   if (const volatile int top = 0; how == "recursion")
     std::printf("%d", recurse(top));
 }
@@ -65,6 +77,8 @@ struct ledger {
   int on(const Add& add, quorate::state& state) const {
     auto total = state.value<int>("total");
     total.put(total.get_or() + add.amount() * (release == "doubling" ? 2 : 1));
+    if (release == "broken")
+      misbehave("null");
     if (release == "random")
       state.value<int>("process").put(::getpid());
     return total.get_or();
@@ -96,6 +110,59 @@ struct ledger {
   void on(const Clear&, quorate::state& state) const { state.map<int, std::string>("values").clear(); }
 };
 
+/// Misbehaves only if `how` begins with this place and a space.
+void misbehave_in(const std::string& place, const std::string& how) {
+  if (how.starts_with(place + " "))
+    misbehave(how.substr(place.size() + 1));
+}
+
+struct counters {
+  static constexpr std::string_view keyspace = "books";
+  static std::string key(const Risk& risk) {
+    misbehave_in("key", risk.how());
+    return risk.key();
+  }
+  static std::string key(const Count& count) { return count.key(); }
+  static bool frees_space(const Risk& risk) {
+    misbehave_in("frees_space", risk.how());
+    return true;
+  }
+
+  int on(Risk risk, quorate::state& state) const {
+    if (const std::chrono::sys_time<std::chrono::milliseconds> at{std::chrono::milliseconds{risk.at_ms()}};
+        risk.at_ms() != 0) {
+      risk.clear_at_ms();
+      state.schedule("later", at, risk);
+      return 0;
+    }
+    auto marks = state.entity().map<int, int>("marks");
+    const auto count = on(Count{}, state) + 1;
+    marks.put(count, 1);
+    misbehave(risk.how() == "at 30" && count == 30 ? "null" : risk.how());
+    return count;
+  }
+  [[nodiscard]] int on(const Count& count, const quorate::state& state) const {
+    misbehave(count.how());
+    auto sum = 0;
+    for (const auto& [number, mark] : state.entity().map<int, int>("marks").scan({}))
+      sum += mark;
+    return sum;
+  }
+};
+
+struct visitor {
+  using handle = caf::typed_actor<caf::result<int>(Risk)>;
+  static std::string key(const Risk& risk) { return risk.key(); }
+};
+
+visitor::handle::behavior_type visit(const quorate::instance_context& context) {
+  misbehave_in("start", context.key());
+  return {[](const Risk& risk) {
+    misbehave(risk.how());
+    return 1;
+  }};
+}
+
 struct fragile_tally : quorate::testing::tally {
   void apply(quorate::log_index index, std::span<const quorate::command_view> commands,
              quorate::machine_state& state, std::vector<quorate::machine_answer>& answers) override {
@@ -114,6 +181,8 @@ std::vector<quorate::replicated_actor> actors_of(const std::string& release) {
   // An ordinary actor whose message is named like those of workflows.
   if (release == "renamed")
     actors.front().handlers.front().name = "quorate.workflow.Add";
+  if (std::getenv("KEYED") != nullptr)
+    actors.push_back(quorate::replicate<counters, Risk, Count>("counters"));
   return actors;
 }
 
@@ -173,6 +242,10 @@ int main(int argc, char** argv) {
   quorate::program_parts parts;
   parts.actors = std::move(actors);
   parts.pages = custom_routes();
+  if (std::getenv("KEYED") != nullptr)
+    parts.pools.push_back(quorate::make_virtual_actors<visitor>("visitor", visit));
+  if (std::getenv("NO_PROBES") != nullptr && std::getenv("QUORATE_PROBE_HELPER") != nullptr)
+    return 1;
   if (std::getenv("CUSTOM_SERVICE") != nullptr)
     parts.services.push_back({64, "tally", [] { return std::make_unique<fragile_tally>(); }});
   return quorate::run_process(argc, argv, std::move(parts));

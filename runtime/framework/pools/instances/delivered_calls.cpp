@@ -10,9 +10,9 @@ delivered_calls::call* delivered_calls::locate(std::uint64_t id) {
   return found != calls_.end() && found->id == id && !found->is_removed ? &*found : nullptr;
 }
 
-void delivered_calls::add(std::uint64_t id, time_point deadline) {
+void delivered_calls::add(const call& added) {
   const std::lock_guard lock{mutex_};
-  calls_.push_back({id, deadline});
+  calls_.push_back(added);
 }
 
 void delivered_calls::cancel(std::uint64_t id) {

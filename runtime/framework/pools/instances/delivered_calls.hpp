@@ -8,6 +8,7 @@
 #include <map>
 #include <mutex>
 #include <optional>
+#include <string>
 #include <vector>
 
 namespace quorate {
@@ -19,6 +20,8 @@ public:
   struct call {
     std::uint64_t id = 0;
     time_point deadline{};
+    std::string_view message = {};  ///< its name in the pool's definition
+    std::uint64_t guard_id = 0;     ///< see guarded_call::id
     bool is_cancelled = false;
     bool is_skipped = false;
     bool has_begun = false;
@@ -26,7 +29,7 @@ public:
   };
 
   /// \pre IDs ascend
-  void add(std::uint64_t id, time_point deadline);
+  void add(const call& added);
   /// These two are for the trace_link of a call that has one.
   void set_trace(std::uint64_t id, std::string link);
   [[nodiscard]] std::string trace_of(std::uint64_t id);

@@ -25,7 +25,7 @@ std::string instance_state::current_traceparent() {
 std::uint64_t instance_state::current_call() const {
   const auto* element = self != nullptr ? self->current_mailbox_element() : nullptr;
   const auto is_call = element != nullptr && call_sender::of(element->sender) != nullptr;
-  return is_call ? element->mid.request_id().integer_value() : guarded_call;
+  return is_call ? element->mid.request_id().integer_value() : handled_call;
 }
 
 std::vector<pool_interface> interfaces_of(const shared_pools& pools) {

@@ -2,6 +2,7 @@
 // The type-erased definition of a pool, which quorate::make_pool builds and a node runs.
 #pragma once
 
+#include "actors/crash_notes.hpp"
 #include "runtime/framework/pools/instances/delivered_calls.hpp"
 #include "runtime/framework/replicated/actor_request.hpp"
 #include "runtime/framework/replicated/pool_interface.hpp"
@@ -31,6 +32,7 @@ struct pool_resources {
   std::function<std::shared_ptr<backend>()> connect;
   /// On the clock of leases and deadlines, all of which have passed once the node has stopped. Thread-safe.
   std::function<time_point()> now;
+  std::shared_ptr<crash_notes> crashes;  ///< may be null
 
   std::once_flag connected;
   std::shared_ptr<void> access;  ///< made by the first instance_context::cluster
@@ -46,10 +48,12 @@ struct instance_state {
   std::function<bool()> has_lease;   ///< thread-safe
   std::function<void()> on_started;  ///< likewise
   caf::local_actor* self = nullptr;  ///< set and used only by the instance
-  std::uint64_t guarded_call = 0;    ///< likewise; a response promise takes the ID out of the current message
+  std::uint64_t handled_call = 0;    ///< likewise; a response promise takes the ID out of the current message
   std::string key;                   ///< of a virtual actor
   delivered_calls calls;
 
+  /// Names the call of the instance's function for a query_guard.
+  [[nodiscard]] guarded_call activation() const { return {shared->pool, "(start)", key, 0, false}; }
   [[nodiscard]] bool is_valid() const { return is_wanted && has_lease(); }
   [[nodiscard]] std::string current_user() const;
   [[nodiscard]] std::string current_traceparent();

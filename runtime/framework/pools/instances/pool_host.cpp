@@ -141,6 +141,7 @@ pool_host::pool_host(pool_host_setup setup)
     return !shared->is_closed && shared->links.is_refused(principal);
   };
   own.outlet = setup_.outlet;
+  own.crashes = setup_.crashes;
   own.connect = std::bind_front(&shared_state::connect, shared_);
   for (std::size_t pool = 0; pool < own.pools.size(); ++pool)
     if (auto& supervisor = shared_->is_detached[pool] ? shared_->detached : shared_->scheduled;

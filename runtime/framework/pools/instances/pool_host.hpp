@@ -23,6 +23,7 @@ struct pool_host_setup {
   std::string keyspace = {};  ///< the handle_options::keyspace of the instances' handles
   std::uint64_t seed = 0;     ///< makes those deterministic; it must differ between all hosts of a cluster
   std::shared_ptr<handler_outlet> outlet = {};  ///< for spans; may be null
+  std::shared_ptr<crash_notes> crashes = {};    ///< may be null
 };
 
 /// The ways into a running node. They are not used after `pool_host::close` has returned.

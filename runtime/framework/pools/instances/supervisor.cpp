@@ -10,6 +10,7 @@
 #include "runtime/framework/handles/handle_operation.hpp"
 #include "runtime/framework/pools/instance_group.hpp"
 #include "runtime/framework/pools/key_group.hpp"
+#include "runtime/framework/replicated/query_guard.hpp"
 #include "runtime/framework/replicated/trace_link.hpp"
 #include "runtime/messages/handler_lines.hpp"
 
@@ -96,7 +97,7 @@ private:
     const pool_definition::codec* codec = nullptr;
     caf::message content;  ///< until it is delivered
     std::string user;
-    time_point deadline{};
+    delivered_calls::call delivery;
     std::shared_ptr<instance_state> instance = {};  ///< once it is delivered
     std::unique_ptr<handler_span> span = {};        ///< if it is traced; `ended` has its arrival until then
   };
@@ -191,6 +192,7 @@ private:
       shared->node = setup_.node;
       shared->system = &system();
       shared->keyspace = setup_.keyspace;
+      shared->crashes = setup_.crashes;
       shared->seed = setup_.seed == 0 ? 0 : prng{setup_.seed + key.pool}.next() | 1U;
       shared->now = [to_lease = setup_.lease_clock, is_closed = setup_.is_closed, &time = clock()] {
         // The clock may have been destroyed with the actor system.
@@ -222,6 +224,13 @@ private:
                             payload{"The program of " + setup_.node + " has no message " +
                                     quoted(envelope->message_name) + " for " + quoted(pool.name()) + "."}};
     const auto& codec = pool.codecs.at(static_cast<std::size_t>(handler - pool.messages.handlers.data()));
+    // An instance has effects, so no probe can try a call. One that has crashed the node is refused: for its key, or else as it is.
+    const guarded_call guarded{pool.name(), handler->name, pool.is_virtual ? envelope->key.value_or("") : "",
+                               pool.is_virtual ? 0 : query_guard::id_of(envelope->message), false};
+    query_guard guard{setup_.crashes.get(), 0, crash_notes::slot_use::untimed};
+    if (auto refusal = guard.enter(guarded, {}))
+      return channel_result{call.id, call_fate::finished, errc::invalid_command,
+                            payload{std::move(*refusal)}};
     caf::message content;
     try {
       content = codec.decode(*envelope);
@@ -233,10 +242,15 @@ private:
                             payload{"The message " + quoted(handler->name) + " for " + quoted(pool.name()) +
                                     " is malformed, or does not match the call's key."}};
     term->second.group->add({call.id, call.deadline, envelope->key.value_or(""), call.user}, now_);
-    auto& live = calls_
-                     .emplace(call.id, live_call{&term->second, &codec, std::move(content),
-                                                 std::move(call.user), call.deadline})
-                     .first->second;
+    auto& live =
+        calls_
+            .emplace(call.id,
+                     live_call{&term->second,
+                               &codec,
+                               std::move(content),
+                               std::move(call.user),
+                               {.deadline = call.deadline, .message = handler->name, .guard_id = guarded.id}})
+            .first->second;
     if (trace_link::continues(envelope->trace)) {
       const auto id = hash_bytes(hash_bytes(call.id, setup_.node), envelope->trace) | 1U;
       live.span = std::make_unique<handler_span>(handler_span{std::string{envelope->trace},
@@ -362,7 +376,8 @@ private:
       auto& call = calls_.at(number);
       auto& instance = term.instances.at(id.serial);
       call.instance = instance.state;
-      instance.state->calls.add(number, call.deadline);
+      call.delivery.id = number;
+      instance.state->calls.add(call.delivery);
       if (call.span)
         instance.state->calls.set_trace(number, call.span->own);
       instance.handle->enqueue(sender_for(instance, call.user), caf::make_message_id(number),
@@ -439,6 +454,8 @@ private:
     state->shared = resources_.at(key.pool);
     state->index = pool.is_virtual ? 0 : id.index;
     state->key = std::move(start.key);
+    if (auto refusal = query_guard{setup_.crashes.get(), 0}.refusal_of(state->activation()))
+      return fail("cannot start: " + *refusal);
     state->token = term.definition->is_singleton || pool.is_virtual ? key.term + start.token_offset : 0;
     // The state owns this function and the resources.
     state->has_lease = [until = term.valid_until, &shared = *state->shared] {

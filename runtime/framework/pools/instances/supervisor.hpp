@@ -28,6 +28,7 @@ struct supervisor_setup {
   std::uint64_t seed = 0;                                             ///< likewise
   std::function<bool(const std::string& principal)> is_refused = {};  ///< by access control
   std::shared_ptr<handler_outlet> outlet = {};                        ///< for spans; may be null
+  std::shared_ptr<crash_notes> crashes = {};                          ///< may be null
 };
 
 /// Spawns an actor that carries out the decisions of an instance_set for each term. It also decodes calls and encodes responses, so

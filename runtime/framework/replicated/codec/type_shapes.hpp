@@ -47,6 +47,16 @@ inline constexpr std::size_t enum_candidates = enum_candidates_dense + 54;
                                                                    << (index - enum_candidates_dense + 1));
 }
 
+/// Clang has no constants outside the range of an enum without a fixed underlying type. No such number has a name.
+template <class Enum, std::int64_t Number>
+[[nodiscard]] consteval Enum enum_constant() {
+#ifdef __clang__
+  if constexpr (!requires { typename std::integral_constant<Enum, static_cast<Enum>(Number)>; })
+    return Enum{};
+#endif
+  return enum_of<Enum>(Number);
+}
+
 template <auto... Values>
 [[nodiscard]] consteval const char* spelled_enum_values() {
   return __PRETTY_FUNCTION__;
@@ -60,8 +70,8 @@ concept listed_enum = requires {
 
 template <class Enum, std::size_t... Index>
 [[nodiscard]] enum_description make_enum_description(std::index_sequence<Index...>) {
-  static constexpr std::array candidates{number_of(enum_of<Enum>(enum_candidate(Index)))...};
-  constexpr const char* spelled = spelled_enum_values<enum_of<Enum>(enum_candidate(Index))...>();
+  static constexpr std::array candidates{number_of(enum_constant<Enum, enum_candidate(Index)>())...};
+  constexpr const char* spelled = spelled_enum_values<enum_constant<Enum, enum_candidate(Index)>()...>();
   std::vector<enum_description::named> given;
   if constexpr (listed_enum<Enum>)
     for (const auto& [value, name] : quorate_enum_names(std::type_identity<Enum>{}))

@@ -8,6 +8,7 @@
 #include "runtime/framework/replicated/codec/json_codec.hpp"
 #include "runtime/framework/replicated/codec/struct_json.hpp"
 #include "runtime/framework/replicated/codec/type_shape.hpp"
+#include "runtime/framework/replicated/query_guard.hpp"
 #include "runtime/framework/schema/sample_value.hpp"
 #include "runtime/ports/http/http_options.hpp"
 #include "runtime/ports/http/json_text.hpp"
@@ -91,7 +92,40 @@ std::variant<actor_request, http_answer> read_actor_request(const replicated_act
   return request;
 }
 
+/// Returns the result of `convert`, which calls the program's `inspect` and `key` functions on `bytes`, or the error if that crashes.
+template <class Convert>
+std::invoke_result_t<Convert> convert_guarded(const data_backend& node, probe_request::kind what,
+                                              const replicated_actor& actor, const message_handler& handler,
+                                              std::string_view bytes, Convert convert) {
+  const guarded_call call{actor.name, handler.name, {}, query_guard::id_of(bytes)};
+  query_guard guard{node.crashes(), call.id};
+  const auto is_suspect = node.crashes() != nullptr && node.crashes()->crashes_of_type(call, true);
+  const auto name = is_suspect ? actor.name + '/' + handler.name : std::string{};
+  const std::array alone{command_view{.id = {}, .key = name, .body = bytes}};
+  const probe_request again{.what = what, .commands = alone, .level = is_suspect ? node.level() : 0};
+  guard.probe_with(is_suspect ? node.probes() : nullptr, again);
+  if (const auto refusal = guard.enter(call, {}))
+    return error_answer(http_error::invalid_command, *refusal);
+  return convert();
+}
+
+http_answer response_answer(const message_handler& handler, std::string_view response) {
+  auto json = response_to_json(handler.response_name, response, handler.response_type);
+  return json ? http_answer{.body = std::move(*json)} : unreadable_answer();
+}
+
 }  // namespace
+
+void repeat_conversion(std::span<const replicated_actor> actors, const probe_request& request) {
+  const auto& [name, bytes] = std::tie(request.commands.front().key, request.commands.front().body);
+  const auto* actor = find_actor(actors, name.substr(0, name.find('/')));
+  const auto* handler = actor != nullptr ? actor->find(name.substr(name.find('/') + 1)) : nullptr;
+  ENSURE(handler != nullptr, "a probe lacks the message " + std::string{name});
+  if (request.what == probe_request::kind::read_json)
+    static_cast<void>(read_actor_request(*actor, *handler, bytes, request.level, true));
+  else
+    static_cast<void>(response_answer(*handler, bytes));
+}
 
 std::string json_error_text(std::string_view error) {
   auto text = printable(error).substr(0, json_error_bytes_max);
@@ -147,16 +181,18 @@ find_json_message(const replicated_actor& actor, std::string_view kind, std::str
 std::optional<http_answer> read_json_message(const replicated_actor& actor, const message_handler& handler,
                                              std::string_view body, const edge_backend& node,
                                              own_request& call, bool needs_key) {
-  auto read = read_actor_request(actor, handler, body, node.data->level(), needs_key);
+  auto read = convert_guarded(*node.data, probe_request::kind::read_json, actor, handler, body, [&] {
+    return read_actor_request(actor, handler, body, node.data->level(), needs_key);
+  });
   if (auto* wrong = std::get_if<http_answer>(&read))
     return std::move(*wrong);
   auto& request = std::get<actor_request>(read);
   call.request.key = std::move(request.key);
   call.request.body = std::move(request.body);
   call.calls_handler = true;
-  call.answer = [name = handler.response_name, type = handler.response_type](std::string_view response) {
-    auto json = response_to_json(name, response, type);
-    return json ? http_answer{.body = std::move(*json)} : unreadable_answer();
+  call.answer = [data = node.data, &actor, &handler](std::string_view response) {
+    return convert_guarded(*data, probe_request::kind::write_json, actor, handler, response,
+                           [&] { return response_answer(handler, response); });
   };
   return std::nullopt;
 }

@@ -10,7 +10,8 @@
 
 namespace quorate {
 class data_backend;
-}
+struct probe_request;
+}  // namespace quorate
 
 namespace quorate::pages {
 
@@ -47,6 +48,9 @@ find_json_message(const replicated_actor& actor, std::string_view kind, std::str
                                                            const message_handler& handler,
                                                            std::string_view body, const edge_backend& node,
                                                            own_request& call, bool needs_key = true);
+
+/// For a probe: does what `read_json_message`, or its conversion of a response, would do.
+void repeat_conversion(std::span<const replicated_actor> actors, const probe_request& request);
 
 template <class Named>
 std::string listed_names(std::span<const Named> all) {

@@ -65,12 +65,15 @@ http_answer health_answer(const page_request& asked, const edge_backend& node, b
     return value != nullptr && spelling::parse_flag(*value).value_or(true);
   };
   auto all = node.monitor->checks(alive);
+  const auto* mode = asked.query.find("shards");
   if (!alive && node.data->has_joined() && is_set("shards")) {
     all.push_back(node.monitor->shard_check());
     if (auto pools = node.monitor->pool_check())
       all.push_back(std::move(*pools));
+    if (auto release = node.monitor->release_check(*mode == "rollout"))
+      all.push_back(std::move(*release));
   }
-  if (const auto* mode = asked.query.find("shards"))
+  if (mode != nullptr)
     for (auto& check : all)
       apply_probe_mode(*mode, check);
   const auto bad = std::ranges::find_if(all, [](const health_check& c) { return !c.fault.empty(); });
