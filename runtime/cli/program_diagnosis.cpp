@@ -24,9 +24,6 @@ std::string program_group_text(const nlohmann::json& group) {
   return keyspace.empty() ? "group 0" : "shard " + text_of(group, "shard") + " of the keyspace " + keyspace;
 }
 
-/// Below it, a group suspends a message type by the number of its suspended keys.
-constexpr unsigned first_level_with_scopes = 10;
-
 std::string consequence_of(const std::string& scope) {
   return scope == "none"
              ? "; calls of this type now run in a probe first, and those that crash there are refused"
@@ -90,7 +87,7 @@ private:
           handler_call_text(call) + " has crashed or hung in " + where + at_index(call) +
               consequence_of(text_of(call, "scope")),
           after_fix);
-    if (group.value("level", 0U) < first_level_with_scopes)
+    if (!group.value("shows_only_confirmed", false))
       check_suspended_types(group);
     for (const auto& call : list_of(group, "crashes"))
       add(program_checks::crash, text_of(call, "node"), group,
@@ -119,7 +116,7 @@ private:
   void check_suspended_types(const nlohmann::json& group) {
     std::map<std::string, std::size_t> keys_by_type;
     for (const auto& call : list_of(group, "suspensions"))
-      if (!text_of(call, "actor").empty())
+      if (!text_of(call, "actor").empty() && call.value("scope", "key") == "key")
         ++keys_by_type[handler_call_text({{"actor", call["actor"]}, {"message", text_of(call, "message")}})];
     for (const auto& [type, keys] : keys_by_type)
       if (keys >= suspended_keys_for_clients)

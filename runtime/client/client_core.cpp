@@ -266,6 +266,7 @@ void client_core::on(std::size_t node, const std::vector<outcome>& list, time_po
         ask_others.push_back(one.id.number);
     } else if (one.code == errc::unknown_outcome) {
       // This node has skipped the place where it may stand; another one knows.
+      e->doubt = one.body;
       ask_others.push_back(one.id.number);
     } else {
       if (one.code == errc::ok && e->attempts == 1)
@@ -374,7 +375,7 @@ void client_core::expire(time_point now) {
     }
     if (e.deadline > now)
       return false;
-    complete(e, e.possible > 0 ? errc::unknown_outcome : e.refusal, {});
+    complete(e, e.possible > 0 ? errc::unknown_outcome : e.refusal, e.possible > 0 ? e.doubt : payload{});
     return true;
   });
   while (!queue_.empty() && queue_.front().deadline <= now) {

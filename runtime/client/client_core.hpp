@@ -95,6 +95,7 @@ private:
     std::uint64_t denied_by = 0;     ///< nodes that have denied a copy without consulting the log
     bool in_doubt = false;           ///< a copy may be anywhere: it cannot be taken back
     bool withdrawing = false;        ///< nobody is handed it any more
+    payload doubt = {};              ///< why a node has last answered unknown_outcome
   };
   struct peer {
     bool connected = false;

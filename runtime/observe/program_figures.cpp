@@ -76,7 +76,6 @@ nlohmann::ordered_json program_group_json(const program_figures::group& group, b
       {"program", hexadecimal(status.state->program())},
       {"members", std::move(members)},
       {"programs_differ", programs_differ(*status.state)},
-      {"level", group.epoch->level()},
       {"shows_only_confirmed", shows_only_confirmed(status.state.get(), group.epoch->level())},
       {"confirms_results", agrees_on_results(*status.state)},
       {"suspensions", suspensions_json(*status.state, with_keys)},

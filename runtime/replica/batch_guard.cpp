@@ -98,6 +98,10 @@ probe_result batch_guard::probe(const guarded_call& call, std::span<const comman
   return result;
 }
 
+bool batch_guard::may_majority_refuse() const {
+  return shows_only_confirmed(setup_.programs.get(), setup_.level);
+}
+
 void batch_guard::add_entry(wire::HandlerCall call) {
   // A machine executes its commands again, one by one, if one of them throws.
   if (!crashed_.empty() && is_same_call(crashed_.back(), call))
@@ -109,8 +113,7 @@ void batch_guard::add_entry(wire::HandlerCall call) {
 std::string batch_guard::add_crash(const guarded_call& call, std::uint64_t hash) {
   setup_.own.crashes->add_suspect(call.actor, call.message);
   auto entry = named_call(call, hash, setup_.index);
-  const auto is_probed =
-      setup_.level >= confirmation_level && setup_.own.probes && setup_.own.probes->is_available();
+  const auto is_probed = may_majority_refuse() && setup_.own.probes && setup_.own.probes->is_available();
   entry.set_scope(is_probed ? suspension::NONE : suspension::KEY);
   add_entry(std::move(entry));
   return is_probed ? crashed_call_text(call) : suspended_key_text(call);
@@ -128,12 +131,12 @@ std::optional<std::string> batch_guard::refusal_by_state(const guarded_call& cal
     if (one.scope() == suspension::KEY && one.hash() == hash &&
         (call.is_workflow ? one.actor() == call.actor : is_of_type))
       return suspended_key_text(call);
-    keys += is_of_type ? 1 : 0;
+    keys += is_of_type && one.scope() == suspension::KEY ? 1 : 0;
     is_type_suspended |= is_of_type && (one.scope() == suspension::ALL ||
                                         (one.scope() == suspension::CLIENTS && call.is_client));
   }
-  if (setup_.level < confirmation_level)
-    is_type_suspended = keys >= (call.is_client ? suspended_keys_for_clients : suspended_keys_for_all);
+  if (!may_majority_refuse())
+    is_type_suspended |= keys >= (call.is_client ? suspended_keys_for_clients : suspended_keys_for_all);
   return is_type_suspended ? std::optional{suspended_type_text(call)} : std::nullopt;
 }
 
@@ -152,7 +155,7 @@ std::optional<std::string> batch_guard::refusal_by_node(const guarded_call& call
   // A handler that is not deterministic may never get to the note again.
   if (crashes.value_or(0) < (has_passed_notes_ ? crashes_max : 2 * suspended_keys_for_all))
     return std::nullopt;
-  if (setup_.level < confirmation_level)
+  if (!may_majority_refuse())
     return add_crash(call, hash);
   auto entry = named_call({call.actor, call.message, {}}, 0, setup_.index);
   entry.set_scope(call.is_client ? suspension::CLIENTS : suspension::ALL);

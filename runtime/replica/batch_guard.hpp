@@ -59,6 +59,8 @@ private:
   /// Adds a call that has crashed to the record, and returns its error.
   [[nodiscard]] std::string add_crash(const guarded_call& call, std::uint64_t hash);
   void add_entry(wire::HandlerCall call);
+  /// Otherwise each refusal may wait for a dead member, so it suspends its key, and a few keys their type.
+  [[nodiscard]] bool may_majority_refuse() const;
 
   setup setup_;
   const store_view* state_ = nullptr;  ///< the machine's, from `enter_machine` on

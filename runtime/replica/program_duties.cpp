@@ -72,6 +72,7 @@ result_agreement::situation program_duties::situation(const replica_view& group)
   at.sources.resize(std::min(at.sources.size(), sources_max));
   at.is_sound = !group.quarantine.active();
   at.is_stopping = is_stopping_;
+  at.hands_over_state = hands_over_;
   at.shows_only_confirmed = shows_only_confirmed(programs_.get(), group.state.record().level());
   at.patience = group.timeout(group.setup.timings.suspect_after / 2);
   at.round_trip = group.setup.account->longest_round_trip(at.members);
@@ -109,7 +110,7 @@ result_agreement::advice program_duties::next_step(const placed_batch& batch, co
       return std::move(*step);
     if (has_crashed)
       crashed_in_ = crashed_call(*own_.crashes, group_, next, body);
-    if (crashed_in_ && own_.probes && state.record().level() >= confirmation_level)
+    if (crashed_in_ && own_.probes && state.shows_only_confirmed())
       crashed_in_->set_scope(wire::HandlerCall::NONE);
     waiting_ = {next, state.input_of(body)};
   }

@@ -49,8 +49,13 @@ std::vector<node_id> result_agreement::missing_voters(const situation& at) const
 
 std::size_t result_agreement::quorum(const situation& at) const {
   const auto least = majority{at.members.size()}.size();
-  if (agrees_on_results(*at.programs) || at.shows_only_confirmed)
+  if (agrees_on_results(*at.programs) || at.hands_over_state ||
+      (at.shows_only_confirmed && wait_->is_overdue))
     return least;
+  // A member that responds may be about to execute the batch, and would then have to be repaired.
+  if (at.shows_only_confirmed)
+    return std::max(least, static_cast<std::size_t>(std::ranges::count_if(
+                               at.members, [this](node_id member) { return leader_.is_present(member); })));
   return std::max(least, at.members.size() - (at.next < waived_below_ ? missing_voters(at).size() : 0));
 }
 
@@ -63,6 +68,7 @@ result_agreement::advice result_agreement::decide(std::uint64_t input, const sit
     wait_ = waiting{key, o.now(),
                     o.now() + (at.votes && agrees_on_results(*at.programs) ? pause : duration{}), pause};
   leader_.update(at.next, waited(o.now()), at.patience, o.now());
+  wait_->is_overdue = waited(o.now()) >= at.patience;
   const auto chosen = votes_.chosen(key, at.members, quorum(at));
   if (chosen && !chosen->record.empty())
     return {follow, chosen->record, chosen->output};
@@ -78,8 +84,7 @@ result_agreement::advice result_agreement::decide(std::uint64_t input, const sit
   if (o.now() >= wait_->ask_at || (!ahead.empty() && !has_source && !votes_.has_offer(key)))
     ask(at, ahead, o);
   const auto lacks_record = [this](node_id peer) { return wait_->without_record.contains(peer); };
-  const auto is_held =
-      !ahead.empty() && std::ranges::all_of(ahead, lacks_record) && waited(o.now()) >= at.patience;
+  const auto is_held = !ahead.empty() && std::ranges::all_of(ahead, lacks_record) && wait_->is_overdue;
   return {is_held ? snapshot : wait, {}, 0, wait_->ask_at};
 }
 

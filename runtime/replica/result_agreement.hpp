@@ -22,6 +22,7 @@ public:
     bool is_sound = true;
     bool is_stopping = false;
     bool shows_only_confirmed = false;  ///< by the state before the batch
+    bool hands_over_state = false;      ///< so nobody executes it alone
     duration patience{};                ///< after which a member counts as absent
     duration round_trip{};
   };
@@ -75,6 +76,7 @@ private:
     duration pause{};
     std::optional<node_id> source = {};  ///< of the last FETCH
     std::set<node_id> without_record = {};
+    bool is_overdue = false;  ///< it has lasted for `patience`
   };
 
   [[nodiscard]] std::size_t quorum(const situation& at) const;

@@ -25,6 +25,8 @@ public:
   /// The responsive peers with a sound state beyond `next`.
   [[nodiscard]] std::vector<node_id> ahead_of(log_index next) const;
   [[nodiscard]] bool is_silent(node_id peer) const;
+  /// False if it is silent, behind or unable to lead.
+  [[nodiscard]] bool is_present(node_id member) const;
 
 private:
   struct peer_status {
@@ -37,7 +39,6 @@ private:
     std::optional<time_point> heard_at;
   };
 
-  [[nodiscard]] bool is_present(node_id member) const;
   [[nodiscard]] std::uint64_t program_of(node_id member, const wire::ProgramState& programs) const;
 
   node_id self_;

@@ -71,7 +71,10 @@ bool shard_writes::trusts(node_id node) const {
 }
 
 void shard_writes::give_up(entry& e, errc code, const payload& why) {
-  if (e.copies > 0)
+  if (e.copies > 0 && !e.doubt.empty())
+    context_.fail(e.routed, errc::unknown_outcome,
+                  payload{std::string{write_in_doubt().view()}.append("; ").append(e.doubt.view())});
+  else if (e.copies > 0)
     context_.fail(e.routed, errc::unknown_outcome, write_in_doubt());
   else
     context_.fail(e.routed, code, why.empty() ? why_refused(code, e.routed.request.shards) : why);
@@ -263,6 +266,7 @@ void shard_writes::on_outcome(node_id from, const outcome& result, time_point no
   if (e == nullptr)
     return;
   if (result.code == errc::unknown_outcome) {
+    e->doubt = result.body;
     // Another member finds it in the session, or orders it.
     if (e->attempts.is_at(from)) {
       e->attempts.refused(now);

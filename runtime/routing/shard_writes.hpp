@@ -54,6 +54,7 @@ private:
     errc refusal = errc::no_quorum;  ///< the last one
     payload why = {};
     std::uint64_t rank = 0;  ///< in the order of `add`
+    payload doubt = {};      ///< why a replica has last answered unknown_outcome
   };
   /// The holders for the two kinds of write.
   struct choices {

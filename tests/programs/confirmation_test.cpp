@@ -39,7 +39,8 @@ TEST_CASE("two members that differ show nothing until the third is back, and the
   b.cluster.stop(2);
   b.cluster.restart(2, program({.fee = 1}));
   b.cluster.run_for(3s);
-  CHECK(has_text(b.refused({"ada", 10}), "no majority agrees"));
+  const auto error = b.refused({"ada", 10});
+  CHECK_MESSAGE(has_text(error, "no majority agrees"), error);
   CHECK(!b.cluster.call(b.money, Look{"ada"}));
   b.cluster.restart(3);
   b.cluster.run_for(10s);

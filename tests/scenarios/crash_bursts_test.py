@@ -89,7 +89,8 @@ class Commands(KeyedCase):
     def test_a_node_that_joins_later_does_not_crash(self):
         self.open(1)
         reached(lambda: call(self.node, "", "Fail", how="abort"))
-        joined = self.cluster.add_node(shards=False).start(program=PROGRAM, KEYED="1")
+        joined = self.cluster.add_node(votes=False, shards=False)
+        joined.start(f"--join={self.node.address}", program=PROGRAM, KEYED="1")
         self.assertEqual(reached(lambda: call(joined, "", "Total")).json(), 5)
         self.assertEqual(joined.crash_restarts(), 0)
 
@@ -169,7 +170,7 @@ class Rollouts(FaultCase):
         self.supervisor.replace(first, program=PROGRAM, RELEASE="broken")
         add(second, SHARDED, 1)
         wait_until("the failed probe", lambda: b"fragile.Add" in probe().body)
-        self.assertIn("roll it back", self.cli("health", f"--nodes={first.address}", code=1))
+        self.assertIn("roll it back", self.cli("health", f"--endpoints={first.address}", code=1))
         self.assertIn("crashes the program of n1", self.cli("program", "status", code=1))
         self.check_totals(SHARDED, 7)
         self.assertFalse(self.supervisor.restarts)
