@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""The part of typed.py that measures what a bug, a bad release and a hidden change cost, with fragile_node."""
+"""The part of typed.py that measures the cost of a bug, a bad release and a hidden change."""
 import argparse
 import contextlib
 import http.client
@@ -33,7 +33,8 @@ def send(nodes: Iterator[Node], method: str, path: str, body: Any) -> int | None
 
 
 @contextlib.contextmanager
-def repeating(nodes: list[Node], method: str, path: str, body: Any) -> Iterator[list[tuple[int | None, float]]]:
+def repeating(nodes: list[Node], method: str, path: str,
+              body: Any) -> Iterator[list[tuple[int | None, float]]]:
     """Yields a growing list of the statuses and durations of a request that one client repeats."""
     results: list[tuple[int | None, float]] = []
     done = threading.Event()
@@ -57,7 +58,8 @@ def send_crashes(nodes: list[Node], count: int, at_ms: int = 0) -> None:
     turns = itertools.cycle(nodes)
     with ThreadPoolExecutor(8) as pool:
         statuses = set(pool.map(
-            lambda i: send(turns, "POST", RISK, {"key": f"bad{i}", "how": "null", "at_ms": at_ms}), range(count)))
+            lambda i: send(turns, "POST", RISK, {"key": f"bad{i}", "how": "null", "at_ms": at_ms}),
+            range(count)))
     assert statuses == {200 if at_ms else 400}, statuses
 
 
@@ -74,7 +76,7 @@ def fire_crashing_timers(nodes: list[Node], count: int) -> None:
 
 
 def one_bug(protocol: str, meet: Callable[[list[Node], int], None], count: int) -> tuple[int, int, float]:
-    """Returns the most restarts of a node, the sound requests that have failed, and the slowest one's seconds."""
+    """Returns the most restarts of a node, the failed sound requests, and the slowest one's seconds."""
     with (Cluster(3, protocol, tls=False, product_timeouts=True) as cluster,
           Supervisor(cluster, program=PROGRAM, KEYED="1") as supervisor):
         nodes = cluster.nodes

@@ -55,7 +55,7 @@ def groups_with_programs(node):
 
 
 def last_line(node):
-    """Waits until the node has ended with a failure or restarted itself, and returns its last line before that."""
+    """Waits until the node has failed or restarted itself, and returns its last line before that."""
     wait_until("the crash", lambda: node.process.poll() or node.crash_restarts())
     lines = node.log().splitlines()
     restart = next((at for at, line in enumerate(lines) if "has restarted itself" in line), len(lines))

@@ -102,7 +102,8 @@ class CheckoutMistakes(unittest.TestCase):
         wait_until("all runs to stop", lambda: 'quorate_workflow_stopped_runs{workflow="checkout"} 1000'
                    in self.insist("GET", "/metrics").body.decode())
         for order, _ in self.orders:
-            wait_until(f"{order} to be paid", lambda order=order: self.show(order).get("status_text") == "paid")
+            wait_until(f"{order} to be paid",
+                       lambda order=order: self.show(order).get("status_text") == "paid")
         self.assertEqual(self.add("stock", "lamp"), PLENTY - len(self.orders))
         self.assertLessEqual(max(self.supervisor.restarts.values()), 1)
 

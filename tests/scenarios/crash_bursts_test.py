@@ -111,7 +111,8 @@ class OtherEntries(KeyedCase):
         with contextlib.suppress(OSError, http.client.HTTPException):
             self.node.request("POST", path + "Risk", {"key": "start null"})
         self.assertEqual(self.send("Risk", "bob", path=path).json(), 1)
-        self.assertNotEqual(self.node.request("POST", path + "Risk?timeout_ms=500", {"key": "start null"}).status, 200)
+        reply = self.node.request("POST", path + "Risk?timeout_ms=500", {"key": "start null"})
+        self.assertNotEqual(reply.status, 200)
         self.assertEqual(self.supervisor.restarts, {"n1": 2})
 
     @in_private_mounts
@@ -121,7 +122,8 @@ class OtherEntries(KeyedCase):
                      tls=False) as self.cluster:
             [self.node] = full_disk_test.start_on_small_disks(self.cluster, program=PROGRAM, KEYED="1")
             settings = {"shards": 1, "replicas": 1, "machine": "services"}
-            wait_until("the keyspace", lambda: self.node.request("PUT", SHARDED, settings).status in (200, 201))
+            wait_until("the keyspace",
+                       lambda: self.node.request("PUT", SHARDED, settings).status in (200, 201))
             self.assertEqual(self.send("Risk", "ada").json(), 1)
             while self.node.request("PUT", f"/kv/{time.monotonic()}", full_disk_test.VALUE).status == 200:
                 pass

@@ -218,8 +218,10 @@ TEST_CASE("the details of a run that has not stopped need no code after its last
 
 TEST_CASE("neither the details nor a check of a suspended run reach the code that has crashed") {
   struct suspending_guard final : quorate::handler_guard {
-    suspending_guard() : handler_guard(nullptr, {}, {}, false) {}
-    std::optional<std::string> enter(const quorate::guarded_call&) override { return std::nullopt; }
+    suspending_guard() : handler_guard(nullptr, {}, {}, quorate::crash_notes::slot_use::batch) {}
+    std::optional<std::string> enter(const quorate::guarded_call&, const lone_command&) override {
+      return std::nullopt;
+    }
     [[nodiscard]] const std::string* replay_refusal() const override { return &reason; }
     std::string reason = "It has crashed.";
   };
