@@ -29,6 +29,7 @@ dependencies:
   - openssl
   - prometheus-cpp
   - rocksdb
+  - simdjson
   - spdlog
   - uriparser
   - yaml-cpp

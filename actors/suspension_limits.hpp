@@ -7,7 +7,7 @@
 namespace quorate {
 
 /// Once a message type has ended a node this often, clients can no longer send it to any key. A node with probes gets there only if
-/// calls pass their probe and crash all the same. Below feature level 10, a group's suspended keys are counted instead.
+/// calls pass their probe and crash all the same. Where results are not confirmed, a group's suspended keys are counted instead.
 inline constexpr std::size_t suspended_keys_for_clients = 3;
 /// With this many, its timers and messages fail too.
 inline constexpr std::size_t suspended_keys_for_all = 10;

@@ -28,6 +28,7 @@ quorate_find_library(crypt crypt.h)
 quorate_find_library(nghttp2 nghttp2/nghttp2.h)
 # Debian's CMake files for it ask for libraries that only its own server needs.
 quorate_find_library(prometheus-cpp-core prometheus/registry.h)
+quorate_find_library(simdjson simdjson.h)
 quorate_find_library(sodium sodium.h)
 quorate_find_library(uriparser uriparser/Uri.h)
 quorate_find_library(wslay wslay/wslay.h)

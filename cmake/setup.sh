@@ -61,7 +61,7 @@ packages=(
   protobuf-compiler libprotobuf-dev libspdlog-dev libfmt-dev doctest-dev nlohmann-json3-dev
   libssl-dev libsodium-dev libbenchmark-dev libcli11-dev prometheus-cpp-dev
   librocksdb-dev libsnappy-dev liblz4-dev libzstd-dev zlib1g-dev libbz2-dev libgflags-dev
-  libjemalloc-dev libnghttp2-dev libwslay-dev libyaml-cpp-dev libcrypt-dev liburiparser-dev
+  libjemalloc-dev libnghttp2-dev libwslay-dev libyaml-cpp-dev libcrypt-dev liburiparser-dev libsimdjson-dev
 )
 
 # Boost's versioned packages conflict with each other, so an installed version is kept.
@@ -119,7 +119,7 @@ requirements() {
 Quorate needs Linux and the following, with development files. Versions are the oldest tested.
   Tools:      GCC 16, CMake 4.4, Ninja, bash, curl, tar, gzip, flock
   Libraries:  Protobuf 3.21 with protoc, RocksDB 7.8 (shared, with LZ4 and its CMake files), OpenSSL 3.0,
-              Boost 1.74 (headers), spdlog 1.10, nlohmann-json 3.11, libsodium 1.0.18, CLI11 2.1,
+              Boost 1.74 (headers), spdlog 1.10, nlohmann-json 3.11, simdjson 3.0, libsodium 1.0.18, CLI11 2.1,
               prometheus-cpp 1.0, nghttp2 1.52, yaml-cpp 0.7, libxcrypt 4.4, uriparser 0.9.7, doctest 2.4
   Optional:   jemalloc (faster nodes), Node.js 26 with npm (web console), ccache,
               wslay 1.1 (WebSockets on the etcd port), Python 3.9 (the quick start's workflows)

@@ -2,6 +2,7 @@
 #include "runtime/base/json/json_document.hpp"
 
 #include <nlohmann/json.hpp>
+#include <simdjson.h>
 
 #include <algorithm>
 #include <bit>
@@ -40,7 +41,7 @@ struct counting_iterator {
 
 }  // namespace
 
-/// Builds a document from the parser's events, and stops at the first fault.
+/// Builds a document from a parser's events, and stops at the first fault.
 class json_document::builder {
 public:
   builder(json_document& document, std::string_view body, std::size_t values_max)
@@ -48,10 +49,21 @@ public:
     // No string is longer than its JSON.
     strings_.reserve(body.size());
     values_.reserve(std::min(values_max, body.size() / 8 + 1));
-    const counting_iterator begin{body.data(), &read_};
-    const counting_iterator end{body.data() + body.size(), &read_};
+  }
+
+  /// Returns false for a fault, but cannot say where that is, and for an integer of more than 64 bits.
+  [[nodiscard]] bool read_quickly() {
+    simdjson::dom::parser parser;
+    simdjson::dom::element root;
+    return parser.allocate(body_.size(), limits::json_depth_max + 1) == simdjson::SUCCESS &&
+           parser.parse(body_.data(), body_.size()).get(root) == simdjson::SUCCESS && add_element(root);
+  }
+  /// Sets `fault` if there is one.
+  void read_with_positions() {
+    const counting_iterator begin{body_.data(), &read_};
+    const counting_iterator end{body_.data() + body_.size(), &read_};
     // The parser takes a zero byte for the end of the text.
-    if (json::sax_parse(begin, end, this) && body[read_ - 1] == '\0')
+    if (json::sax_parse(begin, end, this) && body_[read_ - 1] == '\0')
       fail("malformed_json", "is not valid JSON", read_);
   }
 
@@ -67,13 +79,13 @@ public:
   bool number_float(json::number_float_t value, const json::string_t&) {
     return add(form::real, std::bit_cast<std::uint64_t>(value));
   }
-  bool string(const json::string_t& value) { return add(form::string, 0, keep(value)); }
+  bool string(std::string_view value) { return add(form::string, 0, keep(value)); }
   static bool binary(json::binary_t&) { return false; }
   bool start_object(std::size_t) { return open(form::object); }
   bool start_array(std::size_t) { return open(form::array); }
   bool end_object() { return close(); }
   bool end_array() { return close(); }
-  bool key(const json::string_t& name) {
+  bool key(std::string_view name) {
     key_ = keep(name);
     return is_new_key() ||
            fail("malformed_json",
@@ -99,7 +111,39 @@ private:
     std::set<std::string_view> names = {};
   };
 
-  std::string_view keep(const std::string& text) {
+  bool add_element(simdjson::dom::element value) {
+    using type = simdjson::dom::element_type;
+    switch (value.type()) {
+    case type::OBJECT:
+      if (!open(form::object))
+        return false;
+      for (const auto fields = value.get_object().value_unsafe(); const auto field : fields)
+        if (!key(field.key) || !add_element(field.value))
+          return false;
+      return close();
+    case type::ARRAY:
+      if (!open(form::array))
+        return false;
+      for (const auto elements = value.get_array().value_unsafe(); const auto element : elements)
+        if (!add_element(element))
+          return false;
+      return close();
+    case type::STRING:
+      return string(value.get_string().value_unsafe());
+    case type::INT64:
+      return number_integer(value.get_int64().value_unsafe());
+    case type::UINT64:
+      return number_unsigned(value.get_uint64().value_unsafe());
+    case type::DOUBLE:
+      return number_float(value.get_double().value_unsafe(), {});
+    case type::BOOL:
+      return boolean(value.get_bool().value_unsafe());
+    default:
+      return value.is_null() && null();
+    }
+  }
+
+  std::string_view keep(std::string_view text) {
     strings_.insert(strings_.end(), text.begin(), text.end());
     return {strings_.data() + strings_.size() - text.size(), text.size()};
   }
@@ -163,8 +207,12 @@ const json_value* json_value::find(std::string_view name) const {
 }
 
 std::expected<json_document, json_fault> json_document::parse(std::string_view text, std::size_t values_max) {
+  if (json_document document; builder{document, text, values_max}.read_quickly())
+    return document;
   json_document document;
-  if (builder built{document, text, values_max}; built.fault())
+  builder built{document, text, values_max};
+  built.read_with_positions();
+  if (built.fault())
     return std::unexpected{*built.fault()};
   return document;
 }

@@ -61,12 +61,14 @@ inline constexpr std::size_t generations_max = 100;
 
 /// Every element takes at least one byte, so a size above the rest of the input is malformed.
 [[nodiscard]] inline std::optional<std::size_t> take_size(std::string_view& in) {
-  const auto size = take_number(in);
-  return size && *size <= in.size() ? size : std::nullopt;
+  auto size = take_number(in);
+  if (!size || *size > in.size())
+    return std::nullopt;
+  return *size;
 }
 
 [[nodiscard]] inline std::optional<std::string_view> take_bytes(std::string_view& in) {
-  const auto size = take_size(in);
+  auto size = take_size(in);
   if (!size)
     return std::nullopt;
   const std::string_view bytes{in.data(), *size};
@@ -113,9 +115,14 @@ struct field {
 };
 
 [[nodiscard]] inline std::optional<field> take_field(std::string_view& in) {
-  const auto name = take_bytes(in);
-  const auto value = name ? take_bytes(in) : std::nullopt;
-  return value ? std::optional{field{*name, *value}} : std::nullopt;
+  // GCC keeps a const or copied std::optional in memory, which makes this several times slower.
+  auto name = take_bytes(in);
+  if (!name)
+    return std::nullopt;
+  auto value = take_bytes(in);
+  if (!value)
+    return std::nullopt;
+  return field{*name, *value};
 }
 
 inline void append_bytes(std::string& out, std::string_view bytes) {

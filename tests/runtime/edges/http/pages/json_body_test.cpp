@@ -24,7 +24,10 @@ TEST_CASE("a valid body is parsed as the library parses it, up to the limits") {
   for (const auto& body :
        {std::string{R"({"a":[1,-2,1.5,null,true,{"a":{"a":[[],"\u00e9"]}}],"b":18446744073709551615})"},
         std::string{"\xef\xbb\xbf{}\r\n"}, std::string{"7"}, nested(limits::json_depth_max),
-        list_of(limits::json_values_max - 1)})
+        list_of(limits::json_values_max - 1),
+        std::string{R"([-0,-0.0,1e-999,5e-324,0.1,1E2,-9223372036854775808,9223372036854775808])"},
+        std::string{R"([18446744073709551616,-9223372036854775809])"},
+        std::string{R"({"":"\u0000\ud83d\ude00","\u0061":"\/"})"}})
     CHECK(parse_json_body(body).dump() == nlohmann::json::parse(body).dump());
 }
 
@@ -41,6 +44,11 @@ TEST_CASE("a rejected body is reported with its cause and position, and parsing 
       {"{\n \"a\": 1,\n b}", 400, "malformed_json", "at byte 13 (line 3, column 2)"},
       {R"({"a":{"b":1,"b":2}})", 400, "malformed_json", "duplicate field \"b\" at byte 15"},
       {"[\"\xc3\x28\"]", 400, "malformed_json", "not valid UTF-8 at byte 4"},
+      {R"({"a":1,"\u0061":2})", 400, "malformed_json", "duplicate field \"a\" at byte 15"},
+      {R"(["\udc00"])", 400, "malformed_json", "not valid JSON at byte 8"},
+      {R"(["\ud83dx"])", 400, "malformed_json", "not valid JSON at byte 9"},
+      {std::string{"7\0", 2}, 400, "malformed_json", "not valid JSON at byte 2"},
+      {std::string{"true\0", 5}, 400, "malformed_json", "not valid JSON at byte 5"},
       {"[1e999]", 400, "malformed_json", "too large at byte 6"},
       {std::string{"{}\0x", 4}, 400, "malformed_json", "not valid JSON at byte 3"},
       {std::string(1'000'000, '['), 400, "too_deep", "(64 levels) at byte 65"},
