@@ -75,7 +75,8 @@ public:
 
 private:
   static constexpr std::string_view after_fix =
-      "Roll out a program with the fix. To try again without one, run quorate program resume.";
+      "The nodes' logs have the cause. Roll out a program with the fix, and retry any dead letters. To try "
+      "again without a fix, run quorate program resume.";
   static constexpr std::string_view if_it_hangs = "If it hangs, run quorate program abort.";
 
   void check_faults(const nlohmann::json& group) {
@@ -93,15 +94,16 @@ private:
       add(program_checks::crash, text_of(call, "node"), group,
           handler_call_text(call) + " has crashed or hung only on " + text_of(call, "node") + ", in " +
               where + at_index(call) + "; that node now takes the others' results there",
-          "Check that machine, and look for undefined behaviour in the handler. Then run quorate program "
-          "resume.");
+          "Check that machine and its settings, and look for undefined behaviour in the handler. Then run "
+          "quorate program resume.");
     for (const auto& call : list_of(group, "disputes"))
       add(program_checks::dispute, "", group,
           handler_call_text(call) + " has had different results on different nodes, in " + where +
               at_index(call) + "; a majority now confirms each result there",
-          "Look for a clock, a random number or a global variable in the handler, and roll out the fix. If a "
-          "disk was at "
-          "fault instead, run quorate program resume.");
+          "Look for a clock, a random number or a global variable in the handler, and roll out the fix. If "
+          "a disk was at fault instead, or a setting differed between the nodes, correct that and run "
+          "quorate "
+          "program resume.");
     if (group.value("undecided", false))
       add(program_checks::undecided, "", group,
           "the replicas of " + where + " differ, and no majority agrees, so its results wait",

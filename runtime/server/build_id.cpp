@@ -41,10 +41,10 @@ std::string_view build_id_in(std::string_view notes, std::size_t alignment) {
 
 /// Beginnings of the names of Quorate's direct dependencies, and of what the kernel, the C library and the sanitizers load.
 constexpr std::array<std::string_view, 30> system_libraries{
-    "linux-",       "ld-",         "libc.",        "libm.",         "libstdc++.",        "libgcc_s.",
-    "libatomic.",   "libpthread.", "libdl.",       "librt.",        "libnss_",           "libasan.",
-    "libubsan.",    "libtsan.",    "libssl.",      "libcrypto.",    "libcrypt.",         "libsodium.",
-    "libprotobuf.", "libabsl_",    "librocksdb.",  "libspdlog.",    "libfmt.",           "libjemalloc.",
+    "linux-",       "ld-",         "libc.",        "libm.",         "libstdc++.",   "libgcc_s.",
+    "libatomic.",   "libpthread.", "libdl.",       "librt.",        "libnss_",      "libasan.",
+    "libubsan.",    "libtsan.",    "libssl.",      "libcrypto.",    "libcrypt.",    "libsodium.",
+    "libprotobuf.", "libabsl_",    "librocksdb.",  "libspdlog.",    "libfmt.",      "libjemalloc.",
     "libnghttp2.",  "libwslay.",   "libyaml-cpp.", "liburiparser.", "libsimdjson.", "libprometheus-cpp-"};
 
 struct loaded_object {
