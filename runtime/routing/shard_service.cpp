@@ -326,7 +326,12 @@ void shard_service::on(node_id from, const outcomes& msg, out& o) {
     if (result.only_for == waiting.user || (result.only_for.empty() && !waiting.caller.external)) {
       auto& replies = replies_.entry(waiting.caller, group, result.body.size() + result.shown.size());
       // With a batch, the code is the machine's.
-      if (msg.batch == batch_id{} && (result.code == errc::moved || result.code == errc::state_differs))
+      const auto is_refusal =
+          msg.batch == batch_id{} && (result.code == errc::moved || result.code == errc::state_differs);
+      // Only a dispute has a text. Unlike a quarantine, it holds for the other members too.
+      if (is_refusal && result.code == errc::state_differs && !result.body.empty())
+        replies.refusals.push_back({result.id, result.code, result.body});
+      else if (is_refusal)
         replies.refusals.push_back({result.id, errc::moved, {}});
       else
         replies.outcomes.push_back({result.id, result.code, result.body, result.shown, result.shown_before});

@@ -210,6 +210,17 @@ class Disputes(FaultCase):
             self.check_totals(scope, 8)
         self.assertEqual(self.node.gauge("handler_disputes"), 2)
 
+    def test_a_shard_without_a_winner_says_why_it_refuses(self):
+        self.open()
+        self.supervisor.lose(self.cluster.nodes[2])
+        for node in self.cluster.nodes[:2]:
+            self.supervisor.replace(node, program=PROGRAM, RELEASE="random")
+
+        def try_to_add():
+            return self.node.request("POST", SHARDED + "/actors/ledger/Add?timeout_ms=500", {"amount": 1})
+        wait_until("the dispute", lambda: try_to_add() and self.findings("undecided_dispute"))
+        self.assertEqual(try_to_add().json()["error"], "state_differs")
+
     def test_an_administrator_names_the_winner_if_a_member_is_missing(self):
         self.open()
         self.supervisor.lose(self.cluster.nodes[2])

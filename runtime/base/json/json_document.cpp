@@ -18,6 +18,8 @@ using nlohmann::json;
 
 /// An object with more fields gets an index of their names.
 constexpr std::uint32_t compared_fields_max = 16;
+/// A thread keeps the parser's buffers for texts up to this size, since new pages cost as much as parsing.
+constexpr std::size_t kept_parser_bytes_max = std::size_t{1} << 20;
 
 /// Reads a text and records how far, since the parser reports positions only for its own errors.
 struct counting_iterator {
@@ -53,10 +55,11 @@ public:
 
   /// Returns false for a fault, but cannot say where that is, and for an integer of more than 64 bits.
   [[nodiscard]] bool read_quickly() {
-    simdjson::dom::parser parser;
+    thread_local simdjson::dom::parser kept;
+    simdjson::dom::parser temporary;
+    auto& parser = body_.size() <= kept_parser_bytes_max ? kept : temporary;
     simdjson::dom::element root;
-    return parser.allocate(body_.size(), limits::json_depth_max + 1) == simdjson::SUCCESS &&
-           parser.parse(body_.data(), body_.size()).get(root) == simdjson::SUCCESS && add_element(root);
+    return parser.parse(body_.data(), body_.size()).get(root) == simdjson::SUCCESS && add_element(root);
   }
   /// Sets `fault` if there is one.
   void read_with_positions() {

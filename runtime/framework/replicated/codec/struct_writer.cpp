@@ -267,7 +267,11 @@ private:
     if (!member.conversions.empty() || (rules_.omits == omission::marked_defaults && !member.is_defaulted))
       return false;
     auto field = bytes_of(begin, size_);
-    return type.absent_value(index, rules_.omits) == struct_format::take_field(field).value().value;
+    const auto& absent = type.absent_value(index, rules_.omits);
+    // The last byte tells most values apart.
+    if (!absent || (!absent->empty() && absent->back() != field.back()))
+      return false;
+    return *absent == struct_format::take_field(field).value().value;
   }
 
   void sort_parts() {
