@@ -49,7 +49,7 @@ public:
   builder(json_document& document, std::string_view body, std::size_t values_max)
       : values_(document.values_), strings_(document.strings_), body_(body), values_max_(values_max) {
     // No string is longer than its JSON.
-    strings_.reserve(body.size());
+    strings_.resize(body.size());
     values_.reserve(std::min(values_max, body.size() / 8 + 1));
   }
 
@@ -147,8 +147,9 @@ private:
   }
 
   std::string_view keep(std::string_view text) {
-    strings_.insert(strings_.end(), text.begin(), text.end());
-    return {strings_.data() + strings_.size() - text.size(), text.size()};
+    auto* to = strings_.data() + kept_bytes_;
+    kept_bytes_ += text.copy(to, text.size());
+    return {to, text.size()};
   }
   bool is_new_key() {
     auto& [at, names] = open_.back();
@@ -196,6 +197,7 @@ private:
   std::string_view body_;
   std::size_t values_max_;
   std::size_t read_ = 0;
+  std::size_t kept_bytes_ = 0;   ///< in `strings_`
   std::string_view key_;         ///< of the next value
   std::vector<container> open_;  ///< those that are not closed yet
   std::optional<json_fault> fault_;

@@ -197,8 +197,11 @@ private:
     return true;
   }
   void put_bytes(std::string_view bytes) {
-    put_size(bytes.size());
-    append(bytes);
+    const auto head = encoding::varint_size(bytes.size());
+    auto* to = room(head + bytes.size());
+    size_ += head + bytes.size();
+    encoding::write_varint(to, bytes.size());
+    bytes.copy(to + head, bytes.size());
   }
   /// Most sizes take one byte. `fill_size` makes room for a longer one.
   std::size_t reserve_size() {

@@ -6,6 +6,7 @@
 #include "runtime/encoding/varint.hpp"
 
 #include <algorithm>
+#include <atomic>
 #include <bit>
 #include <cctype>
 #include <map>
@@ -104,6 +105,7 @@ bool enum_description::is_later(std::int64_t number) const {
 
 struct struct_description::defaults {
   std::once_flag computed;
+  std::atomic<bool> is_ready = false;  ///< cheaper to test than `computed`
   std::vector<std::optional<std::string>> absent;
   std::vector<bool> has_value;
 };
@@ -139,6 +141,8 @@ void struct_description::finish(std::string_view defaulted) {
 
 const struct_description::defaults& struct_description::defaults_for(omission form) const {
   auto& found = *defaults_[static_cast<std::size_t>(form)];
+  if (found.is_ready.load(std::memory_order_acquire))
+    return found;
   std::call_once(found.computed, [&] {
     found.absent.assign(members.size(), std::nullopt);
     found.has_value.assign(members.size(), false);
@@ -158,6 +162,7 @@ const struct_description::defaults& struct_description::defaults_for(omission fo
       }
     });
   });
+  found.is_ready.store(true, std::memory_order_release);
   return found;
 }
 
