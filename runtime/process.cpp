@@ -18,7 +18,7 @@
 #include "runtime/machines/plain_map.hpp"
 #include "runtime/node/setup/pools_of_spec.hpp"
 #include "runtime/ports/http/pages/pages.hpp"
-#include "runtime/probes/probe_helper.hpp"
+#include "runtime/probes/probe_parent.hpp"
 #include "runtime/probes/process_prober.hpp"
 #include "runtime/recovery/access_recovery.hpp"
 #include "runtime/recovery/offline.hpp"

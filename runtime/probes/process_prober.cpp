@@ -6,7 +6,7 @@
 #include "runtime/base/supervision/self_restart.hpp"
 #include "runtime/messages/handler_lines.hpp"
 #include "runtime/probes/probe.pb.h"
-#include "runtime/probes/probe_helper.hpp"
+#include "runtime/probes/probe_parent.hpp"
 #include "runtime/probes/probe_socket.hpp"
 
 #include <google/protobuf/wrappers.pb.h>

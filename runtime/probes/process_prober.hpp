@@ -8,7 +8,7 @@
 
 namespace quorate {
 
-/// When a probe is first needed, the prober starts this program again as a helper; see probe_helper.hpp. If that fails, or the helper has
+/// When a probe is first needed, the prober starts this program again as a helper; see probe_parent.hpp. If that fails, or the helper has
 /// another `build_id` than `build`, it logs why, and has no probes for a while.
 /// \pre prepare_self_restart has been called before the first probe
 [[nodiscard]] std::shared_ptr<call_prober> make_process_prober(std::uint64_t build);

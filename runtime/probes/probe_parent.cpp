@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "runtime/probes/probe_helper.hpp"
+#include "runtime/probes/probe_parent.hpp"
 
 #include "actors/execution_scope.hpp"
 #include "actors/sanitized.hpp"
