@@ -190,7 +190,9 @@ class DevProgramTest(unittest.TestCase):
         self.build("case $2 in --node=n2) touch waiting; until [ -e go ]; do sleep 0.1; done;; esac; "
                    f"RELEASE=doubling exec '{FRAGILE}'")
         wait_until("the restart of n2", (self.folder / "waiting").exists)
-        self.add()
+        # The script hides the change from the program's ID, and no majority confirms either result.
+        unconfirmed = self.attempt("actor", "call", "--timeout=10s", "ledger", "Add", '{"amount":1}')
+        self.assertEqual(unconfirmed.returncode, 4, unconfirmed)
         self.await_note("the replicas differ")
         (self.folder / "go").touch()
         self.assertNotIn("not ready", self.await_note("all nodes run the new build.*")[0])

@@ -105,7 +105,8 @@ class SlowHandler(unittest.TestCase):
                 self.assertEqual(total(n1, SHARDED), 5)
 
     def test_stalled_members_vote_but_serve_no_stale_read_and_catch_up(self):
-        with Cluster(tls=False) as cluster:
+        # Otherwise n1's responses would wait until a second member has executed the command.
+        with Cluster(tls=False, settings="confirm-results = false") as cluster:
             n1, n2, n3 = start(cluster)
             value = os.urandom(1 << 20)
             with stalled(cluster, PLAIN) as response:
