@@ -334,6 +334,9 @@ void shard_writes::on_refusal(node_id from, const outcome& refusal, time_point n
       request.frees_space = false;  // the member disagrees
       e->classified = true;
     }
+    // The refusal's own text promises too much if another copy is under way.
+    if (code == errc::state_differs)
+      e->doubt = payload{"the members' states differ, and no majority agrees; see quorate doctor"};
     if (code != errc::moved) {
       e->refusal = code;
       e->why = refusal.body;

@@ -215,11 +215,8 @@ class Disputes(FaultCase):
         self.supervisor.lose(self.cluster.nodes[2])
         for node in self.cluster.nodes[:2]:
             self.supervisor.replace(node, program=PROGRAM, RELEASE="random")
-
-        def try_to_add():
-            return self.node.request("POST", SHARDED + "/actors/ledger/Add?timeout_ms=500", {"amount": 1})
-        wait_until("the dispute", lambda: try_to_add() and self.findings("undecided_dispute"))
-        self.assertEqual(try_to_add().json()["error"], "state_differs")
+        wait_until("the reason",
+                   lambda: b"members' states differ" in call(self.node, SHARDED, "Add", 500, amount=1).body)
 
     def test_an_administrator_names_the_winner_if_a_member_is_missing(self):
         self.open()

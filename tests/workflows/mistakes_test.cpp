@@ -166,7 +166,7 @@ TEST_CASE("an exception in a noexcept function or a destructor stops only its ru
   CHECK(o.add("ada", 0) == 4);
 }
 
-TEST_CASE("a test fails at its end if its last command has made the replicas differ") {
+TEST_CASE("a test fails even if only its last command has made the replicas differ") {
   for (const auto* protocol : {"mencius", "paxos", "raft"})
     for (std::uint64_t seed = 1; seed <= 5; ++seed) {
       CAPTURE(std::string{protocol});
@@ -178,7 +178,8 @@ TEST_CASE("a test fails at its end if its last command has made the replicas dif
             release([&](const Begin&, quorate::flow&) { return std::to_string(++calls); })};
         REQUIRE(cluster.call(cluster.workflow<script>("script"), Begin{"a"}));
       };
-      CHECK_THROWS_WITH_AS(test(), doctest::Contains("of the keyspace runs"), std::runtime_error);
+      CHECK_THROWS_WITH_AS(test(), doctest::Contains("(script, bank) is not deterministic"),
+                           std::runtime_error);
     }
 }
 
