@@ -64,7 +64,7 @@ inline constexpr std::size_t generations_max = 100;
   auto size = take_number(in);
   if (!size || *size > in.size())
     return std::nullopt;
-  return *size;
+  return *size;  // NOLINT(bugprone-optional-value-conversion): GCC keeps a copied optional in memory
 }
 
 [[nodiscard]] inline std::optional<std::string_view> take_bytes(std::string_view& in) {

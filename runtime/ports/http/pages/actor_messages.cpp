@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/ports/http/pages/actor_messages.hpp"
 
+#include "actors/ensure.hpp"
 #include "actors/limits.hpp"
 #include "runtime/encoding/user_text.hpp"
 #include "runtime/framework/effects/workflow_requests.hpp"
