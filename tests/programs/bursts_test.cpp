@@ -79,6 +79,7 @@ TEST_CASE("calls that pass their probes and crash all the same are bounded too")
 TEST_CASE("many runs that crash stop, and the others end") {
   bank b;
   std::vector<quorate::test_cluster::reply<bool>> starts;
+  starts.reserve(60);
   for (auto i = 0; i < 60; ++i)
     starts.push_back(
         b.cluster.request(b.runs, Transfer{std::to_string(i), "ada", "bob", 1, i % 2 == 0 ? "crash" : ""}));

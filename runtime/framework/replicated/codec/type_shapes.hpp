@@ -52,7 +52,7 @@ template <class Enum, std::int64_t Number>
 [[nodiscard]] consteval Enum enum_constant() {
 #ifdef __clang__
   if constexpr (!requires { typename std::integral_constant<Enum, static_cast<Enum>(Number)>; })
-    return Enum{};
+    return Enum{};  // NOLINT(bugprone-invalid-enum-default-initialization): 0 is in every enum's range
 #endif
   return enum_of<Enum>(Number);
 }
