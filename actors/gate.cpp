@@ -70,7 +70,7 @@ void gate::run(effects& out, effect_driver& driver) {
 }
 
 void gate::written(effect_driver& driver) {
-  ENSURE(writes_done_ < writes_awaited_, "the journal reports writes that nobody awaits");
+  ENSURE(writes_done_ < writes_awaited_, "the journal reports a write that was not awaited");
   ++writes_done_;
   auto next = unwritten_.begin();
   for (; next != unwritten_.end() && next->ticket <= writes_done_; ++next)

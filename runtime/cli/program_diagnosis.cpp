@@ -102,8 +102,7 @@ private:
               at_index(call) + "; a majority now confirms each result there",
           "Look for a clock, a random number or a global variable in the handler, and roll out the fix. If "
           "a disk was at fault instead, or a setting differed between the nodes, correct that and run "
-          "quorate "
-          "program resume.");
+          "quorate program resume.");
     if (group.value("undecided", false))
       add(program_checks::undecided, "", group,
           "the replicas of " + where + " differ, and no majority agrees, so its results wait",

@@ -189,7 +189,7 @@ public:
       }
       if (how == late)
         break;
-      // An earlier request may have damaged the probe's memory, and somebody may have killed it.
+      // An earlier request may have damaged the probe's memory, or another process may have killed it.
       if (how == died && (!child->is_new() || (!child->cause() && ++unexplained < 2)))
         continue;
       result.what = probe_result::kind::crashed;

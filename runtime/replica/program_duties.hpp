@@ -107,7 +107,7 @@ private:
 
   result_agreement agreement_;
   std::optional<result_key> waiting_;  ///< the next batch, once it is known to need a record
-  bool hands_over_ = false;  ///< that batch is executed by nobody alone; see executor::hands_over_state
+  bool hands_over_ = false;  ///< that batch needs the votes of a majority; see executor::hands_over_state
   std::optional<std::uint64_t> confirming_;  ///< the output of the batch that follows a majority's result
   log_index refused_below_;                  ///< a batch below it may have a call that has crashed the others
   trial_kind trial_kind_ = trial_kind::none;

@@ -22,7 +22,7 @@ public:
     bool is_sound = true;
     bool is_stopping = false;
     bool shows_only_confirmed = false;  ///< by the state before the batch
-    bool hands_over_state = false;      ///< so nobody executes it alone
+    bool hands_over_state = false;      ///< so it needs the votes of a majority
     duration patience{};                ///< after which a member counts as absent
     duration round_trip{};
   };

@@ -10,7 +10,7 @@ namespace quorate {
 namespace {
 
 constexpr duration requests_held_for = 5s;
-/// A member's handlers may well be slower than this replica's, and nobody repeats a command for it.
+/// Longer, because another member's handlers may be slower, and a client's command is not repeated automatically.
 constexpr duration results_held_for = 30s;
 constexpr duration subscribed_for = 1s;
 
@@ -95,7 +95,7 @@ void result_confirmation::executed(node_id proposer, bool is_chosen, const repli
   for (const auto& [node, until] : subscribers_)
     if (node != proposer)
       to.push_back(node);
-  // Members of earlier releases do not subscribe.
+  // During a rolling upgrade from 0.6.0, members do not subscribe.
   if (state.record().level() < confirmation_level) {
     to = group.roster.recipients;
     to.push_back(group.self());

@@ -137,7 +137,7 @@ TEST_CASE("a node that gets too few descriptors says so and ends" * doctest::ski
              10) > 4);
 }
 
-TEST_CASE("a node that somebody aborts says so, and ends by that signal, also with its log off") {
+TEST_CASE("a node that gets SIGABRT says so, and ends by that signal, also with its log off") {
   process_cluster cluster{lone_node("off")};
   REQUIRE(cluster.start());
   cluster.signal(1, SIGABRT);
