@@ -17,7 +17,7 @@ inline constexpr std::string_view node_prefix = "node/";
 inline constexpr std::string_view pool_prefix = "pool/";
 /// The `generation` in a shard's command that was admitted while access control was off.
 inline constexpr std::uint64_t unchecked_generation = UINT64_MAX;
-/// The `generation` in a shard's command whose sender was an administrator when it was admitted.
+/// The `generation` in a shard's command or query whose sender was an administrator when it was admitted.
 inline constexpr std::uint64_t admin_generation = UINT64_MAX - 1;
 
 /// A user whose name an earlier, removed user has had gets generations with this bit. Below it are the number of that removal, and
@@ -55,6 +55,12 @@ struct principal_view {
   if (who.generation < reused_name_bit || who.generation >= admin_generation)
     return {};
   return '\t' + std::to_string((who.generation - reused_name_bit) >> generation_counter_bits);
+}
+
+/// Whether an instance of this pool has asked.
+[[nodiscard]] inline bool is_instance_of(const principal_view& who, std::string_view pool) {
+  const auto own = std::string{pool_prefix}.append(pool);
+  return who.name == own || who.name.starts_with(own + '/');
 }
 
 /// The name under which leases, sessions and idempotency keys are stored, so that a later user of the same name inherits none.

@@ -424,8 +424,13 @@ crash_notes::slot::slot(crash_notes* notes, group_id group, log_index index, slo
 }
 
 crash_notes::slot::~slot() {
-  if (is_writable())
-    words_[note_word::state].store(0, std::memory_order_release);
+  if (!is_writable())
+    return;
+  set_place(0);
+  // The file must not keep a key that is erased later.
+  for (auto at = note_word::key; at < note_words; ++at)
+    words_[at].store(0, relaxed);
+  words_[note_word::state].store(0, std::memory_order_release);
 }
 
 bool crash_notes::slot::is_writable() const noexcept {

@@ -32,8 +32,8 @@ public:
   [[nodiscard]] virtual bool runs_actors() const { return false; }
   /// Whether the command is for them, and so needs command::time_ms.
   [[nodiscard]] virtual bool needs_time(const command_view& /*command*/) const { return false; }
-  /// If the command's body has a trace context, in which a retry may differ: the body without it, or with only the part that a group
-  /// of this feature level knows.
+  /// If the command's body has a trace context or a fence, in which a retry may differ: the body without them, or with only the
+  /// part that a group of this feature level, below 10, knows.
   [[nodiscard]] virtual std::optional<std::string> without_trace(const command_view& /*command*/,
                                                                  std::uint32_t /*level*/) const {
     return std::nullopt;

@@ -2,6 +2,7 @@
 // Seeded randomness, the same on every machine.
 #pragma once
 
+#include <array>
 #include <bit>
 #include <cstdint>
 
@@ -22,7 +23,14 @@ public:
     }
   }
 
+  using key = std::array<std::uint64_t, 4>;
+  using keyed_function = std::uint64_t (*)(const key&, std::uint64_t position);
+  /// Takes its numbers from a cryptographic function instead, so that they reveal neither the key nor one another.
+  prng(const key& secret, keyed_function draw) : state_(secret), draw_(draw) {}
+
   [[nodiscard]] std::uint64_t next() {
+    if (draw_ != nullptr) [[unlikely]]
+      return draw_(state_, drawn_++);
     const auto result = std::rotl(state_[1] * 5, 7) * 9;
     const auto t = state_[1] << 17;
     state_[2] ^= state_[0];
@@ -50,7 +58,9 @@ public:
   }
 
 private:
-  std::uint64_t state_[4]{};
+  key state_{};
+  keyed_function draw_ = nullptr;
+  std::uint64_t drawn_ = 0;
 };
 
 }  // namespace quorate

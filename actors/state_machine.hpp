@@ -89,6 +89,8 @@ struct event_rows {
   /// with its arguments, and only for rows before event_window::inherited_end.
   std::string (*hide_foreign)(std::string_view prefix, std::string_view row,
                               const store_view& state) = nullptr;
+  /// If not empty, `expand` is also needed in a state with this row, and may give other results whenever the row changes.
+  std::string expansion_version = {};
 };
 
 /// Replicated by applying the same commands in the same order everywhere.

@@ -86,19 +86,26 @@ inline constexpr bool is_in_every_keyspace = requires {
   requires Class::in_every_keyspace;
 };
 
-/// A message of `state::send` whose handler has thrown. Its sender gets it back if it has an `on` overload for this
+/// A message of `state::send` that its handler has rejected. Its sender gets it back if it has an `on` overload for this
 /// type; otherwise it becomes a dead letter. `state::key` is that of the handler that sent it.
 template <class Message>
 struct undelivered {
   Message message;
-  std::string reason;  ///< the text of a `rejection`; other exceptions have a fixed text
+  std::string reason;  ///< the text of the `rejection`
 
-  /// True if the handler threw a `rejection`. False for a bug: another exception, whose text is in the nodes' logs, a
-  /// crash, or a message that the target could not decode or run.
+  /// False only below feature level 10, where the messages of `handler_failed` return as this type too.
   [[nodiscard]] bool rejected() const {
     return reason != failure_texts::thrown && !reason.ends_with(failure_texts::malformed) &&
            !failure_texts::is_of_crash(reason) && reason.find(failure_texts::misplaced) == std::string::npos;
   }
+};
+
+/// A message whose handler has met a bug: another exception than a `rejection`, a crash, a limit, or bytes that it cannot decode.
+/// It becomes a dead letter, unless its sender has an `on` overload for this type, beside the one for `undelivered`.
+template <class Message>
+struct handler_failed {
+  Message message;
+  std::string reason;  ///< the text of an exception is only in the nodes' logs
 };
 
 namespace detail {
@@ -156,6 +163,8 @@ template <class Message>
 inline constexpr bool is_undelivered = false;
 template <class Message>
 inline constexpr bool is_undelivered<undelivered<Message>> = true;
+template <class Message>
+inline constexpr bool is_undelivered<handler_failed<Message>> = true;
 
 template <template <class...> class List, class... Items>
 List<Items...> as_list(const List<Items...>&);
@@ -248,8 +257,8 @@ auto declared_messages() {
 }
 
 /// The braces exclude an overload that is a template for all types.
-template <class Class, class Message>
-concept takes_back = requires(const Class& actor, const undelivered<Message>& returned, state& writable) {
+template <class Class, class Message, template <class> class Returned = undelivered>
+concept takes_back = requires(const Class& actor, const Returned<Message>& returned, state& writable) {
   actor.on({returned}, writable);
 };
 

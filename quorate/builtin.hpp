@@ -71,6 +71,8 @@ struct request_options {
   /// Of a command or a pool's call: the W3C headers. The handlers that follow pass them on, and get spans if the trace is sampled.
   std::string traceparent = {};
   std::string tracestate = {};
+  /// Of a workflow's input: succeeds, and does nothing, if the key has a run with another input.
+  bool join_existing = false;
 };
 
 /// The second argument of a handler for the events of a replicated actor.
@@ -129,6 +131,7 @@ struct event_wait {
   std::vector<detail::event_type> types;
   std::chrono::milliseconds timeout = {};
   std::string idempotency_key = {};
+  bool accepts_any_cause = false;
 };
 
 /// The event that has ended a wait.

@@ -55,6 +55,8 @@ actor_request detail::apply_options(actor_request request, const caf::message& m
     throw std::invalid_argument{"request_options::idempotency_key may have 255 bytes"};
   if (options.start)
     request = starting_with(std::move(request), options.start->type, options.start->body);
+  else if (options.join_existing)
+    request = joining_any_run(std::move(request));
   if (!request.is_query)
     request = traced_as_in(std::move(request), message);
   request.linearizable = !options.local;
@@ -66,6 +68,7 @@ actor_request detail::apply_options(actor_request request, const caf::message& m
 struct cluster_access::registry {
   std::shared_ptr<backend> connection;
   handle_options options;
+  std::function<payload(const payload&)> wrap;  ///< set if the connection is shared
   pid_t process = ::getpid();
 
   std::mutex mutex;  ///< guards the fields below
@@ -103,13 +106,19 @@ void cluster_access::connect(std::shared_ptr<backend> connection, const handle_o
   registry_->seeds = prng{seed != 0 ? seed : random_seed()};
 }
 
+void cluster_access::share_connection(cluster_access& owner, std::function<payload(const payload&)> wrap) {
+  const std::lock_guard lock{owner.registry_->mutex};
+  connect(owner.connection(), owner.registry_->options, owner.registry_->seeds.next() | 1U);
+  registry_->wrap = std::move(wrap);
+}
+
 void cluster_access::disconnect() {
   // The test ends, and CAF would print a subscription_ended that has no handler. No other thread runs these actors.
   for (const auto& address : registry_->simulated_receivers)
     if (const auto alive = caf::actor_cast<caf::strong_actor_ptr>(address))
       if (auto* receiver = dynamic_cast<caf::scheduled_actor*>(alive->get()))
         receiver->set_default_handler(caf::drop);
-  if (registry_->connection)
+  if (registry_->connection && !registry_->wrap)
     registry_->connection->close();
   release_handle_actors();
 }
@@ -155,7 +164,8 @@ caf::actor cluster_access::find_or_spawn(const std::string& name, std::set<std::
                   .keyspace = keyspace,
                   .options_type = name.empty() ? caf::invalid_type_id : caf::type_id_v<request_options>,
                   .wait_type = name.empty() ? caf::invalid_type_id : caf::type_id_v<event_wait>,
-                  .spawn_wait = &detail::spawn_wait});
+                  .spawn_wait = &detail::spawn_wait,
+                  .wrap_command = registry_->wrap});
   return handle;
 }
 

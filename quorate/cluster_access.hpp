@@ -181,12 +181,19 @@ template <class... Responses, class... Messages>
   return caf::actor_cast<caf::typed_actor<caf::result<Responses>(Messages, request_options)...>>(handle);
 }
 
-/// Describes a wait for the first of these Events that the command's entity publishes, in the command or after it. `timeout`
-/// counts from the command's response. A repetition with the same idempotency key gets the same event, while that is retained.
+/// Describes a wait for the first of these Events that the command causes in its entity, directly or through messages and timers.
+/// `timeout` counts from the command's response. A repetition with the same idempotency key gets the same event, while that is retained.
 template <class... Events>
 [[nodiscard]] event_wait wait_for(std::chrono::milliseconds timeout, std::string idempotency_key = {}) {
   static_assert(sizeof...(Events) > 0, "quorate: name the event types to wait for");
   return {{detail::event_type_of<Events>()...}, timeout, std::move(idempotency_key)};
+}
+/// The same for the entity's next such event, whatever causes it, such as a worker's later command.
+template <class... Events>
+[[nodiscard]] event_wait wait_for_any(std::chrono::milliseconds timeout, std::string idempotency_key = {}) {
+  auto wait = wait_for<Events...>(timeout, std::move(idempotency_key));
+  wait.accepts_any_cause = true;
+  return wait;
 }
 
 /// Returns the same handle with a type that responds to a command with an event, as `call_and_wait` does:
@@ -325,6 +332,20 @@ public:
   [[nodiscard]] caf::expected<entity_page> list_entities(const std::string& name, const std::string& keyspace,
                                                          const entity_filter& filter);
 
+  /// Erases an entity or an ended run with its timers, events, dead letters and remembered responses, and returns whether it had
+  /// any rows. It needs `admin` and feature level 10, and blocks like `call`. `quorate purge` then removes them from the files.
+  template <class Class>
+  [[nodiscard]] caf::expected<bool> erase_key(const std::string& name, const std::string& key) {
+    const auto count = erase_keys(keyspace_for<Class>(), name, key, false);
+    return count ? caf::expected<bool>{*count != 0} : count.error();
+  }
+  /// The same for all keys with this prefix, and returns their number. Repeat it after an error.
+  template <class Class>
+  [[nodiscard]] caf::expected<std::uint64_t> erase_prefix(const std::string& name,
+                                                          const std::string& prefix) {
+    return erase_keys(keyspace_for<Class>(), name, prefix, true);
+  }
+
   /// Sends a query without a key to each shard of the actor, and returns the responses in the order of the shards. Each
   /// is linearizable on its own. It blocks like `call`.
   template <class Class, class Query>
@@ -410,6 +431,9 @@ protected:
   /// A `seed` other than 0 makes the handles deterministic.
   void connect(std::shared_ptr<backend> connection, const handle_options& options = {},
                std::uint64_t seed = 0);
+  /// Instead of `connect`: uses the connection and the options of `owner`, and never closes it. The handles pass the body of each
+  /// command through `wrap`.
+  void share_connection(cluster_access& owner, std::function<payload(const payload&)> wrap);
   /// Closes the backend. A subclass calls it before it stops its nodes.
   void disconnect();
   /// Drops the references to its handles, and keeps none to later ones. From then on it may be destroyed after the actor system.
@@ -470,6 +494,8 @@ private:
                                                                 const std::string& actor);
   caf::expected<std::vector<std::uint64_t>>
   start_of_consumer(const std::string& keyspace, const event_reader_setup& setup, consumer_options options);
+  caf::expected<std::uint64_t> erase_keys(const std::string& keyspace, const std::string& actor,
+                                          const std::string& text, bool is_prefix);
   caf::expected<void> erase_cursors(const std::string& keyspace, const std::string& actor,
                                     const std::string& consumer);
   /// Sends a request with the backend and waits for the body of its response. `shard` is ignored in group 0, and every

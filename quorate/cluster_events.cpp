@@ -136,8 +136,10 @@ caf::actor detail::spawn_wait(const completed_request& done, const actor_envelop
                               const std::string& keyspace) {
   const auto& wait = done.request.get_as<event_wait>(1);
   auto setup = reader_of(done.connection, keyspace, command.actor, wait.types);
-  if (effect_wire::StreamPosition start; start.ParseFromString(std::string{done.result}))
+  if (effect_wire::StreamPosition start; start.ParseFromString(std::string{done.result})) {
     setup.groups.push_back({actor_shard(keyspace, start.shard()), start.after()});
+    setup.wait = wait.accepts_any_cause ? 0 : start.wait();
+  }
   if (auto& entity = setup.entity.emplace(); command.key)
     entity.set_key(std::string{*command.key});
   return done.system.spawn([setup, timeout = wait.timeout](caf::event_based_actor* self) -> caf::behavior {

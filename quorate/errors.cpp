@@ -2,6 +2,7 @@
 #include "quorate/errors.hpp"
 
 #include "runtime/client/client_core.hpp"
+#include "runtime/framework/replicated/handler_effects.hpp"
 
 #include <caf/message.hpp>
 
@@ -19,7 +20,8 @@ bool has_handle_context(const caf::error& error) {
 
 caf::error detail::to_error(const failure& failed) {
   auto code = request_error::rejected;
-  if (failed.code == errc::unknown_outcome)
+  // A command whose response has been erased was executed.
+  if (failed.code == errc::unknown_outcome || failed.message == failure_texts::erased_response)
     code = request_error::unknown_outcome;
   else if (never_ordered(failed.code) || failed.code == errc::no_such_keyspace ||
            failed.code == errc::no_instance || failed.code == errc::cancelled)

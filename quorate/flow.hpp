@@ -19,6 +19,8 @@ namespace quorate {
 
 namespace detail {
 
+class schedule_round;
+
 template <class Run>
 struct run_signature {
   static_assert(sizeof(Run) == 0,
@@ -81,9 +83,9 @@ public:
   }
   /// Asks all questions at once, and returns the results in their order when the last has come.
   template <class Class, class Question>
-  std::vector<step_result<response_t<Class, Question>>> ask_all(std::string_view actor,
-                                                                const std::vector<Question>& questions,
-                                                                std::optional<flow_duration> timeout = {}) {
+  [[nodiscard]] std::vector<step_result<response_t<Class, Question>>>
+  ask_all(std::string_view actor, const std::vector<Question>& questions,
+          std::optional<flow_duration> timeout = {}) {
     return ask_each<Class>(actor, questions.data(), questions.size(), timeout);
   }
 
@@ -95,13 +97,13 @@ public:
   }
   /// The same for several tasks at once.
   template <class Result = void, class Task>
-  std::vector<step_result<Result>> perform_all(const std::vector<Task>& tasks,
-                                               const task_options& options = {}) {
+  [[nodiscard]] std::vector<step_result<Result>> perform_all(const std::vector<Task>& tasks,
+                                                             const task_options& options = {}) {
     return results_of<Result>(steps_.take(task_step<Result>(tasks.data(), tasks.size(), options)));
   }
 
-  /// Starts a run of the workflow of this name, unless its key has one, and waits for its end. Without a result, the step
-  /// fails with the run's reason. A timeout or a cancellation does not end that run, unless `call_options` say so.
+  /// Starts a run of the workflow of this name, unless its key has one with the same input, and waits for its end. Without a
+  /// result, the step fails with the run's reason. A cancellation passes on to that run, and the step waits until it has ended.
   template <class Flow>
   step_result<detail::result_t<Flow>> call(std::string_view name, const detail::input_t<Flow>& input,
                                            std::optional<flow_duration> timeout = {}) {
@@ -116,13 +118,13 @@ public:
   }
   /// The same for several runs at once.
   template <class Flow>
-  std::vector<step_result<detail::result_t<Flow>>> call_all(std::string_view name,
-                                                            const std::vector<detail::input_t<Flow>>& inputs,
-                                                            std::optional<flow_duration> timeout = {}) {
+  [[nodiscard]] std::vector<step_result<detail::result_t<Flow>>>
+  call_all(std::string_view name, const std::vector<detail::input_t<Flow>>& inputs,
+           std::optional<flow_duration> timeout = {}) {
     return call_all<Flow>(name, inputs, call_options{timeout});
   }
   template <class Flow, std::same_as<call_options> Options>
-  std::vector<step_result<detail::result_t<Flow>>>
+  [[nodiscard]] std::vector<step_result<detail::result_t<Flow>>>
   call_all(std::string_view name, const std::vector<detail::input_t<Flow>>& inputs, const Options& options) {
     return exchange<Flow, detail::result_t<Flow>>(step_kind::call, name, inputs.data(), inputs.size(),
                                                   options);
@@ -147,8 +149,8 @@ public:
         {.kind = step_kind::sleep, .timeout_ms = due.time_since_epoch().count(), .is_absolute = true});
   }
 
-  // These start a step like the functions above, but do not wait for it. Up to 256 may be open, and those that are open when `run`
-  // ends or restarts are abandoned. They and the waits need feature level 9.
+  // These start a step like the functions above, but do not wait for it. Up to 256 may be open. When `run` returns or
+  // restarts, the run waits for those that it has not cancelled. They and the waits need feature level 9.
 
   template <class Class, class Question>
   started_step<response_t<Class, Question>> start_ask(std::string_view actor, const Question& question,
@@ -185,12 +187,12 @@ public:
   }
   /// These two wait in one step until all have ended.
   template <class... Values>
-  std::tuple<step_result<Values>...> wait_all(const started_step<Values>&... all) {
+  [[nodiscard]] std::tuple<step_result<Values>...> wait_all(const started_step<Values>&... all) {
     steps_.take({.kind = step_kind::wait_all, .subjects = std::vector<std::int32_t>{all.position_...}});
     return {wait(all)...};
   }
   template <class Value>
-  std::vector<step_result<Value>> wait_all(const std::vector<started_step<Value>>& all) {
+  [[nodiscard]] std::vector<step_result<Value>> wait_all(const std::vector<started_step<Value>>& all) {
     std::vector<std::int32_t> positions;
     positions.reserve(all.size());
     for (const auto& step : all)
@@ -297,6 +299,11 @@ public:
   /// How long the run and its result are kept after its end: by default 7 days, and at most 10 years. Until then its key
   /// cannot start another run.
   void set_retention(flow_duration time) { steps_.set_retention(time.count()); }
+  /// Drops the signals of these types that the run has not received at its end. Others become dead letters then.
+  template <class... Signals>
+  void discard_signals() {
+    (steps_.discard_signals(message_name<detail::sent_signal_t<Signals>>()), ...);
+  }
   /// A replay stops at a step that sends another message than it did when it was recorded. For a run that began below
   /// feature level 10, that holds only for the steps after this call.
   void require_same_messages() { steps_.require_same_messages(); }
@@ -310,10 +317,12 @@ public:
   [[nodiscard]] std::chrono::sys_time<std::chrono::milliseconds> now() const {
     return std::chrono::sys_time<std::chrono::milliseconds>{std::chrono::milliseconds{steps_.now_ms()}};
   }
-  /// A generator that differs for each run, and repeats its numbers in each replay. It is predictable: not for secrets.
+  /// A generator that differs for each run, and repeats its numbers in each replay. Clients cannot predict it.
   [[nodiscard]] prng& random() { return steps_.random(); }
 
 private:
+  friend class detail::schedule_round;
+
   template <class Event>
   static auto event_encoder(const Event* events) {
     return [events](std::size_t item) { return detail::message_for_event(events[item]); };
@@ -386,7 +395,8 @@ private:
             .encode = std::move(encode),
             .result_type = detail::result_name<Value>(),
             .timeout_ms = in_ms(options.timeout),
-            .cancels_abandoned = options.cancel_abandoned};
+            .cancels_abandoned = options.cancel_abandoned,
+            .joins = options.join_existing ? run_join::any_input : run_join::same_input};
   }
 
   template <class Class, class Value, class Message>

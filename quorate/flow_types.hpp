@@ -14,33 +14,58 @@ class flow;
 using flow_duration = std::chrono::duration<double, std::milli>;
 
 /// The response to a question, a task or a call; or else why there is none.
+///
+/// Each function examines the result. If a step has failed and the function drops its result unexamined, the run stops. One
+/// failure stands for all that the same step or wait has returned.
 template <class Value>
-class step_result {
+class [[nodiscard]] step_result {
 public:
   using value_type = std::conditional_t<std::is_void_v<Value>, std::monostate, Value>;
 
   explicit step_result(value_type value) : value_(std::move(value)) {}
   step_result(bool timed_out, std::string reason) : timed_out_(timed_out), reason_(std::move(reason)) {}
-  step_result(std::nullopt_t, const step_outcome& failure)
-      : timed_out_(failure.timed_out), cancelled_(failure.cancelled),
-        reason_(failure.timed_out   ? "timed out"
-                : failure.cancelled ? "cancelled"
-                                    : failure.body) {}
+  step_result(std::nullopt_t, const step_outcome& outcome)
+      : timed_out_(outcome.timed_out), cancelled_(outcome.cancelled), is_exhausted_(outcome.is_exhausted),
+        reason_(outcome.timed_out   ? "timed out"
+                : outcome.cancelled ? "cancelled"
+                                    : outcome.body),
+        failure_(outcome.failure) {}
 
-  /// Whether the step has succeeded, whatever its value is.
-  explicit operator bool() const { return value_.has_value(); }
-  /// Whether its timeout has passed. The question or task may still take effect.
-  [[nodiscard]] bool timed_out() const { return timed_out_; }
+  /// Whether the step has a value, whatever that is.
+  [[nodiscard]] bool succeeded() const { return examined(value_.has_value()); }
+  explicit operator bool() const {
+    static_assert(
+        !std::is_same_v<Value, bool>,
+        "quorate: write `*result` for the step's bool, or `result.succeeded()` for whether it has one");
+    return succeeded();
+  }
+  /// Whether the target or the worker has refused it, or the called run has not completed.
+  [[nodiscard]] bool rejected() const {
+    return examined(!value_ && !timed_out_ && !cancelled_ && !is_exhausted_);
+  }
+  /// Whether its timeout has passed. A task may still be done. A question or call that has taken effect becomes a dead letter.
+  [[nodiscard]] bool timed_out() const { return examined(timed_out_); }
   /// Whether `flow::cancel` has ended it without a result.
-  [[nodiscard]] bool cancelled() const { return cancelled_; }
+  [[nodiscard]] bool cancelled() const { return examined(cancelled_); }
   /// The text of the rejection, or of a task's last failure.
-  [[nodiscard]] const std::string& reason() const { return reason_; }
+  [[nodiscard]] const std::string& reason() const {
+    static_cast<void>(succeeded());
+    return reason_;
+  }
+  /// Says that neither a failure nor a result after the timeout matters.
+  void ignore() const {
+    if (failure_)
+      failure_->is_examined = failure_->is_ignored = true;
+  }
 
-  /// If the step has not succeeded, these throw a `rejection` with the reason, which ends the run as failed.
+  /// If the step has not succeeded, these throw a `rejection` with the reason. That ends the run as failed, or stops it if a task
+  /// has used up its attempts.
   const value_type& value() const& {  // NOLINT(modernize-use-nodiscard): it also serves as a check
-    if (!value_)
-      throw rejection{reason_};
-    return *value_;
+    if (value_)
+      return *value_;
+    if (examined(is_exhausted_) && failure_)
+      throw task_failure{reason_, failure_->position};
+    throw rejection{reason_};
   }
   value_type value() && { return std::as_const(*this).value(); }
   [[nodiscard]] const value_type& operator*() const& { return value(); }
@@ -48,10 +73,18 @@ public:
   [[nodiscard]] const value_type* operator->() const { return &value(); }
 
 private:
+  [[nodiscard]] bool examined(bool property) const {
+    if (failure_)
+      failure_->is_examined = true;
+    return property;
+  }
+
   std::optional<value_type> value_;
   bool timed_out_ = false;
   bool cancelled_ = false;
+  bool is_exhausted_ = false;
   std::string reason_;
+  std::shared_ptr<step_failure> failure_;
 };
 
 /// Settings of `flow::perform`.
@@ -69,9 +102,12 @@ struct task_options {
 /// Settings of `flow::call` and `flow::call_all`.
 struct call_options {
   std::optional<flow_duration> timeout = {};
-  /// Cancels the called run once the step stops waiting for it: when the calling run is cancelled or terminated, or at the
-  /// timeout. A run that this call has not started is left alone. It needs feature level 9.
-  bool cancel_abandoned = false;
+  /// Whether the called run is cancelled with its caller, at the timeout, or when the caller fails or is terminated. With `false` it
+  /// outlives its caller. The default is `true`, unless the caller began below feature level 10. A run that this call has not
+  /// started is left alone.
+  std::optional<bool> cancel_abandoned = {};
+  /// Returns the result of the key's run also if that has another input. By default the step fails then.
+  bool join_existing = false;
 };
 
 /// A started step or a signal that `flow::wait_first` can wait for.

@@ -16,11 +16,24 @@ class instance_access final : public cluster_access {
 public:
   explicit instance_access(const pool_resources& pool) : cluster_access(*pool.system) {
     connect(pool.connect(), {.keyspace = pool.keyspace}, pool.seed);
-    // After connect, because it runs at once if the node has already stopped.
-    on_node_stop_.emplace(pool.node_stop.get_token(), [this] { release_handle_actors(); });
+    release_at_stop(pool);
+  }
+  /// For an instance whose commands carry its fence.
+  instance_access(const pool_resources& pool, instance_access& shared, std::string fence)
+      : cluster_access(*pool.system) {
+    share_connection(shared,
+                     [fence = std::move(fence), has_fences = pool.has_fences](const payload& command) {
+                       return has_fences() ? payload{std::string{fence}.append(command.view())} : command;
+                     });
+    release_at_stop(pool);
   }
 
 private:
+  /// Call it after connecting, because it acts at once if the node has already stopped.
+  void release_at_stop(const pool_resources& pool) {
+    on_node_stop_.emplace(pool.node_stop.get_token(), [this] { release_handle_actors(); });
+  }
+
   std::optional<std::stop_callback<std::function<void()>>> on_node_stop_;
 };
 
@@ -90,7 +103,12 @@ void detail::guard_calls(caf::behavior& behavior, std::shared_ptr<instance_state
 cluster_access& instance_context::cluster() const {
   auto& pool = *state_->shared;
   std::call_once(pool.connected, [&] { pool.access = std::make_shared<instance_access>(pool); });
-  return *static_cast<instance_access*>(pool.access.get());
+  auto& shared = *static_cast<instance_access*>(pool.access.get());
+  if (state_->fence.empty())
+    return shared;
+  std::call_once(state_->connected,
+                 [&] { state_->access = std::make_shared<instance_access>(pool, shared, state_->fence); });
+  return *static_cast<instance_access*>(state_->access.get());
 }
 
 caf::error reject_call(std::string why) {

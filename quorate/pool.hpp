@@ -56,10 +56,11 @@ public:
   explicit instance_context(std::shared_ptr<instance_state> state) : state_(std::move(state)) {}
 
   /// The source of handles for this instance, which send through its own node. Do not use its blocking
-  /// functions unless the pool is `detached`. It is valid as long as this object.
+  /// functions unless the pool is `detached`. It is valid as long as this object. The commands of a singleton or a virtual
+  /// actor carry its token, so a group refuses them once it has had one from a later instance.
   [[nodiscard]] cluster_access& cluster() const;
 
-  /// Higher than the token of every earlier instance of this singleton or key, for `state::fence`. 0 in a pool.
+  /// Higher than the token of every earlier instance of this singleton or key, for outside systems. 0 in a pool.
   [[nodiscard]] std::uint64_t token() const { return state_->token; }
   /// False once this instance is being replaced, or its lease may have ended. The process can freeze right after
   /// the call, so only the token protects a write. From any thread.

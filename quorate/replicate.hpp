@@ -156,12 +156,20 @@ private:
 
   template <class Sent>
   void add_return([[maybe_unused]] const instance_ptr& instance) {
-    if constexpr (detail::takes_back<Class, Sent>)
-      add_returned<Sent>(
-          undelivered_name(message_name<Sent>()),
-          [instance](Sent& message, std::string_view reason, state& rows, bool) {
-            static_cast<void>(instance->on(undelivered<Sent>{std::move(message), std::string{reason}}, rows));
-          });
+    static_assert(detail::takes_back<Class, Sent> || !detail::takes_back<Class, Sent, handler_failed>,
+                  "quorate: a class with an `on` for handler_failed<M> needs one for undelivered<M> too");
+    add_return_as<undelivered, Sent>(instance, undelivered_name);
+    add_return_as<handler_failed, Sent>(instance, handler_failed_name);
+  }
+
+  template <template <class> class Returned, class Sent>
+  void add_return_as([[maybe_unused]] const instance_ptr& instance,
+                     [[maybe_unused]] std::string (*name_for)(std::string_view)) {
+    if constexpr (detail::takes_back<Class, Sent, Returned>)
+      add_returned<Sent>(name_for(message_name<Sent>()), [instance](Sent& message, std::string_view reason,
+                                                                    state& rows, bool) {
+        static_cast<void>(instance->on(Returned<Sent>{std::move(message), std::string{reason}}, rows));
+      });
   }
 
   template <class Sent>

@@ -4,7 +4,8 @@
 //   auto reports = quorate::make_schedule<report>("reports", "report", [](const quorate::scheduled_run& due) {
 //     return WriteReport{due.key, due.argument};
 //   });
-//   cluster.call(cluster.workflow<quorate::workflow_schedule>("reports"), quorate::schedule_rule{"daily", "0 6 * * *"});
+//   cluster.call(cluster.workflow<quorate::workflow_schedule>("reports"),
+//                quorate::schedule_rule{.name = "daily", .cron = "0 6 * * *", .overlap = "queue", .missed = "all"});
 //
 // `change_schedule` replaces a rule, `cancel_run` ends it, and its status value is a `schedule_status`. All commands need
 // `admin` and feature level 9.
@@ -14,25 +15,28 @@
 
 namespace quorate {
 
-/// Creates a schedule, unless it has this name already. It needs either `cron` or `every_ms`.
+/// Creates a schedule, unless it has this name already. It needs either `cron` or `every_ms`, and both `overlap` and `missed`.
 struct schedule_rule {
   std::string name;           ///< 1 to 255 bytes
-  std::string cron = {};      ///< minute, hour, day of the month, month and day of the week, in UTC
+  std::string cron = {};      ///< minute, hour, day of the month, month and day of the week
   std::int64_t every_ms = 0;  ///< at the multiples of this since 1970; from 1 s to 365 days
   /// What becomes of a time at which the last run has not ended: "skip" drops it, "queue" starts it after that run, "cancel"
   /// also cancels that run, and "allow" starts it at once.
-  std::string overlap = "skip";
+  std::string overlap = {};
   /// Which of several times that have passed start a run: the "latest", "all" of the last 1,000, or with "skip" only one that is
   /// at most a minute late.
-  std::string missed = "latest";
+  std::string missed = {};
   bool paused = false;
   std::string argument = {};  ///< for scheduled_run; up to 8 KiB
-  /// Only later times count. With 0, these are the times from now on, and after a change those that still wait.
+  /// The start date: only later times count. 0 stands for now, and in a change for the earlier rule's date.
   std::int64_t after_ms = 0;
-  std::string last_failure = {};  ///< the schedule keeps schedule_status::last_failure here
+  std::string last_failure =
+      {};  ///< below feature level 10, the schedule keeps schedule_status::last_failure here
+  std::string time_zone =
+      {};  ///< of `cron`, such as "Europe/Berlin"; by default UTC. It needs feature level 10.
   QUORATE_FIELDS(schedule_rule, name, cron, every_ms, overlap, missed, paused, argument, after_ms,
-                 last_failure)
-  QUORATE_DEFAULTS(cron, every_ms, overlap, missed, paused, argument, after_ms, last_failure)
+                 last_failure, time_zone)
+  QUORATE_DEFAULTS(cron, every_ms, overlap, missed, paused, argument, after_ms, last_failure, time_zone)
 };
 
 /// Replaces the rule of the schedule with this name. The response is its new `schedule_status`.
@@ -42,12 +46,18 @@ struct change_schedule {
 };
 
 struct schedule_status {
-  schedule_rule rule;        ///< without its last two fields, so it can be edited and sent back
-  std::int64_t next_ms = 0;  ///< the first time that it has not handled; 0 while it is paused
+  schedule_rule rule;  ///< it can be edited and sent back
+  std::int64_t next_ms =
+      0;  ///< the first time that it has not handled; 0 while it is paused, or loads its time zone
   std::string running = {};  ///< the key of the run that it waits for
-  /// The key of the last run that it has waited for and why that has failed; empty if it has not.
+  /// The key of the last time and why that has failed; empty if it has not.
   std::string last_failure = {};
-  QUORATE_FIELDS(schedule_status, rule, next_ms, running, last_failure)
+  // Since it was created, from feature level 10 on:
+  std::uint64_t overlapped = 0;  ///< the times that `overlap` has dropped
+  std::uint64_t missed = 0;      ///< those that `missed` has dropped
+  std::uint64_t failed = 0;      ///< those that have started no run, or whose run has not completed
+  QUORATE_FIELDS(schedule_status, rule, next_ms, running, last_failure, overlapped, missed, failed)
+  QUORATE_DEFAULTS(overlapped, missed, failed)
 };
 
 /// The argument of the function that makes the input of a scheduled run.
@@ -55,6 +65,7 @@ struct scheduled_run {
   std::string key;  ///< for the input: the schedule's name and the time, as in "daily@2027-01-05T06:00:00Z"
   std::chrono::sys_time<std::chrono::milliseconds> time;
   std::string argument;
+  std::chrono::local_time<std::chrono::milliseconds> local_time = {};  ///< in the rule's time zone
 };
 
 }  // namespace quorate
@@ -74,17 +85,12 @@ struct workflow_schedule {
   static std::string key(const schedule_rule& rule) { return rule.name; }
   static std::string key(const change_schedule& wanted) { return wanted.rule.name; }
 
-  /// A call that has been started, without its type.
-  struct started_run {
-    awaitable end;
-    std::function<void()> cancel;
-    std::function<std::optional<std::string>()> failure;  ///< once it has ended
-  };
-
   void run(const schedule_rule& rule, flow& steps) const;
 
-  std::function<void(flow&, const scheduled_run&)> send;
-  std::function<started_run(flow&, const scheduled_run&)> call;
+  std::string target;
+  std::string input_type;
+  std::string result_type;
+  std::function<outgoing_message(const scheduled_run&)> make_input;
 };
 
 namespace detail {
@@ -98,22 +104,16 @@ struct handle_of<workflow<workflow_schedule>>
 }  // namespace detail
 
 /// Defines the workflow `name`, whose schedules start the workflow `target`, which is a Flow. `make_input` takes a
-/// `scheduled_run`, and must be deterministic.
+/// `scheduled_run`, and must be deterministic. If it throws, that time counts as failed. A node refuses a program without `target`.
 template <class Flow, class MakeInput>
 [[nodiscard]] replicated_actor make_schedule(std::string name, const std::string& target,
                                              MakeInput make_input) {
-  const auto send = [=](flow& steps, const scheduled_run& due) {
-    steps.send<workflow<Flow>>(target, detail::input_t<Flow>{make_input(due)});
-  };
-  const auto call = [=](flow& steps, const scheduled_run& due) {
-    const auto step = steps.start_call<Flow>(target, make_input(due));
-    const auto failure = [step, &steps] {
-      const auto result = steps.wait(step);
-      return result || result.cancelled() ? std::nullopt : std::optional{result.reason()};
-    };
-    return workflow_schedule::started_run{step, [step, &steps] { steps.cancel(step); }, failure};
-  };
-  return detail::define_schedule(std::move(name), {send, call});
+  using input = detail::input_t<Flow>;
+  return detail::define_schedule(
+      std::move(name), {target, message_name<input>(), detail::result_name<detail::result_t<Flow>>(),
+                        [make_input](const scheduled_run& due) {
+                          return detail::message_for<Flow>({}, input{make_input(due)});
+                        }});
 }
 
 }  // namespace quorate

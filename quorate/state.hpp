@@ -244,10 +244,10 @@ public:
   [[nodiscard]] state_value<Value> value(std::string_view name) const {
     return state_value<Value>{detail::collection::of_entity(*call_, detail::collection::kind::value, name)};
   }
-  /// Erases all of them, and cancels the key's timers.
+  /// Erases all of them, and cancels the key's timers. Readers of this key alone then lose its earlier events.
   void clear() const {
     detail::collection::clear_entity(*call_);
-    effects_of(*call_).cancel_all(*call_);
+    effects_of(*call_).end_entity(*call_);
   }
 
 private:
@@ -307,7 +307,7 @@ public:
   /// message that has none.
   [[nodiscard]] std::string_view key() const {
     if (!call_.key)
-      throw rejection{"The message has no key; define key() for it in the actor's class."};
+      throw detail::misuse{"The message has no key; define key() for it in the actor's class."};
     return *call_.key;
   }
   /// The state that belongs to `key()`.
@@ -327,7 +327,8 @@ public:
     return std::chrono::sys_time<std::chrono::milliseconds>{
         std::chrono::milliseconds{effects_of(call_).now_ms()}};
   }
-  /// A generator that differs for each message, and is equal on all replicas. It is predictable: not for secrets.
+  /// A generator that differs for each message, and is equal on all replicas. It is keyed by a secret of the group, so
+  /// clients cannot predict it.
   [[nodiscard]] prng& random() { return effects_of(call_).random(); }
 
   /// Has this actor receive `message` with the current key, exactly once and not before `delay` has passed. It replaces

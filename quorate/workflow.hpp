@@ -13,10 +13,11 @@
 //   auto orders = quorate::make_workflow<checkout>("checkout");
 //
 // The result is a replicated actor, so it goes wherever those of `replicate` go, and each run is one of its entities.
-// A `rejection` ends the run as failed, or refuses the start if it comes before the first wait. Any other exception, or a
-// replay that differs from the journal, stops the run until an operator retries it. Workflows need feature level 8.
+// A `rejection` ends the run as failed, or refuses the start if it comes before the first wait. Any other exception, a failed
+// step that the function has not examined, or a replay that differs from the journal, stops the run until an operator retries it. Workflows need feature level 8.
 #pragma once
 
+#include "actors/hash.hpp"
 #include "quorate/flow.hpp"
 #include "quorate/replicate.hpp"
 
@@ -52,7 +53,7 @@ struct workflow : Flow {
   workflow(Flow instance, std::shared_ptr<const workflow_definition> definition)
       : Flow(std::move(instance)), definition_(std::move(definition)) {}
 
-  /// Starts a run unless the key has one, and returns whether it did.
+  /// Starts a run unless the key has one, and returns whether it did. It rejects another input than that run had.
   bool on(const detail::input_t<Flow>& /*input*/, state& rows) const {  // NOLINT(modernize-use-nodiscard)
     return start_run(*definition_, rows.call_);
   }
@@ -101,8 +102,12 @@ replicated_actor define_workflow(std::string name, Flow instance, messages<Signa
   const auto definition = std::make_shared<workflow_definition>(workflow_definition{
       message_name<input>(), result_name<result>(), {message_name<sent_signal_t<Signals>>()...}, run});
   (add_response_type<Signals>(*definition), ...);
-  definition->needs_admin = is_schedule;
-  definition->accepts_changed_messages = is_schedule;
+  definition->is_schedule = is_schedule;
+  definition->digest_of_input = [](std::string_view bytes) {
+    const encoding_scope sparse{omission::all_defaults};
+    return decode_compatible<input>(bytes).transform(
+        [](const input& given) { return hash_bytes(0, encode_value(given)) | 1U; });
+  };
   definition->knows_input = [](std::string_view bytes) {
     return decode_compatible<input>(bytes, known_fields_only).has_value();
   };

@@ -200,6 +200,11 @@ std::vector<handle_operation> detail::with_run_operations(std::vector<handle_ope
     show.set_with_steps(true);
     return show;
   }));
+  operations.back().encode_reduced = run_operation<show_run>(name, names::show, [](const show_run&) {
+                                       workflow_wire::Show show;
+                                       show.set_with_status_value(true);
+                                       return show;
+                                     }).encode;
   operations.push_back(run_operation<await_run>(name, names::show, [](const await_run& message) {
     check_wait(message.timeout, "the timeout of await_run");
     return workflow_wire::Show{};
@@ -240,12 +245,17 @@ caf::expected<run_page> cluster_access::list_runs(const std::string& name, const
   for (const auto status : filter.statuses)
     list.add_statuses(static_cast<workflow_wire::Status>(status));
   list.set_check(filter.check);
+  list.set_with_steps(true);
   run_page page{{}, filter.from};
   while (page.next && page.runs.size() < filter.limit) {
     list.set_from(*page.next);
     list.set_limit(filter.limit - static_cast<std::uint32_t>(page.runs.size()));
     const auto responses =
         ask_groups(keyspace, workflow_request(name, workflow_messages::list, {}, list).body.view().substr(1));
+    if (!responses && error_cause(responses.error()) == to_string(errc::forbidden) && list.with_steps()) {
+      list.clear_with_steps();
+      continue;
+    }
     if (!responses)
       return responses.error();
     const auto merged =

@@ -46,6 +46,7 @@ struct step_info {
   std::vector<std::string> progress = {};  ///< of its open tasks that have reported any
 };
 
+/// `waiting`, `steps` and the `reason` of a stopped run need `read` for all keys of the workflow.
 struct run_info {
   std::string key;
   run_status status = run_status::running;
@@ -90,14 +91,14 @@ struct show_run {
   std::string key;
 };
 
-// These three return the run as it is afterwards.
+// These three return the run as it is afterwards. A user who is no administrator gets only its `status`.
 
 /// Has a step throw `quorate::cancelled`. It needs `write` for the key. A repetition does nothing.
 struct cancel_run {
   std::string key;
   std::string reason = {};
 };
-/// Continues a stopped run. It needs `admin`.
+/// Continues a stopped run, and repeats the task or question at whose failure it has stopped. It needs `admin`.
 struct retry_run {
   std::string key;
   bool resend = false;  ///< also repeats the open questions and tasks, which may then take effect twice
@@ -109,8 +110,8 @@ struct terminate_run {
   std::string reason = {};
 };
 
-/// Erases an ended run before its retention is over, so that its key can start again, and returns it as it was. It needs
-/// `admin` and feature level 9.
+/// Erases an ended run before its retention is over, so that its key can start again, and returns it as it was. Its events, dead letters
+/// and remembered responses go too. It needs `admin` and feature level 9.
 struct erase_run {
   std::string key;
 };

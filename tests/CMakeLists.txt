@@ -125,6 +125,8 @@ add_test(NAME released_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/released/run.py
 add_executable(released_program released/41772bc/program/main.cpp)
 target_link_libraries(released_program PRIVATE quorate::quorate)
 quorate_compile_quickly(released_program)
+# It drops the result of a step.
+target_compile_options(released_program PRIVATE -Wno-unused-result)
 add_test(NAME etcd_clients_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/etcd/run.py" "${PROJECT_BINARY_DIR}")
 add_test(NAME smoke_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/scenarios/run.py" "${PROJECT_BINARY_DIR}" smoke)
 add_test(NAME tiers_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/tiers_test.py" "${PROJECT_BINARY_DIR}")

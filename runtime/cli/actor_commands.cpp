@@ -36,6 +36,7 @@ int run_actor_call(const invocation& args) {
   const auto wait_ms = std::clamp<std::uint64_t>(args.settings().timeout_ms / 10 * 9, 1, 60'000);
   const auto query = parameters({{"consistency", args.has("--local") ? "local" : ""},
                                  {"wait_for", args.text("--wait-for")},
+                                 {"any_cause", args.has("--any-cause") ? "true" : ""},
                                  {"timeout_ms", waits ? std::to_string(wait_ms) : ""}});
   request call{.method = "POST",
                .target = "/actors/" + args.segment("actor") + "/" + args.segment("message") + query,
@@ -91,14 +92,16 @@ common actor_settings(const invocation& args) {
 void add_actor_commands(command& root) {
   auto& actor = root.add("actor", "List, call and inspect replicated actors", "quorate actor list");
   actor.add("list", "List the actors, one line per message type", "quorate actor list", {}, run_actor_list);
-  actor.add_data("call", "Send a message to an actor and print the response as JSON",
-                 R"(quorate actor call visits Add '{"page":"home","amount":1}')",
-                 {text_value("actor", "Name of the actor").required(),
-                  text_value("message", "Name of the message type, with or without its package").required(),
-                  text_value("body", "The message as JSON, or - for standard input (default: {})"),
-                  text_value("--wait-for", "Print the entity's next event of these comma-separated types"),
-                  flag("--local", "Answer a query from the node's own state, which may be stale")},
-                 run_actor_call);
+  actor.add_data(
+      "call", "Send a message to an actor and print the response as JSON",
+      R"(quorate actor call visits Add '{"page":"home","amount":1}')",
+      {text_value("actor", "Name of the actor").required(),
+       text_value("message", "Name of the message type, with or without its package").required(),
+       text_value("body", "The message as JSON, or - for standard input (default: {})"),
+       text_value("--wait-for", "Print the command's first event of these comma-separated types"),
+       flag("--any-cause", "With --wait-for: also accept an event that another command of the entity causes"),
+       flag("--local", "Answer a query from the node's own state, which may be stale")},
+      run_actor_call);
   actor.add_data(
       "events", "Follow an actor's events in one group, one JSON object per line",
       "quorate actor events orders --keyspace=orders --shard=0",

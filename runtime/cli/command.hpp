@@ -126,6 +126,7 @@ void add_log_commands(command& root);
 void add_actor_commands(command& root);
 void add_effect_commands(command& actor);
 void add_entity_commands(command& root);
+void add_erasure_commands(command& root);
 void add_workflow_commands(command& root);
 void add_pool_commands(command& root);
 void add_program_commands(command& root);

@@ -17,6 +17,8 @@ void add_repairs(endpoints& to, const common& group, const std::string& method, 
   for (auto step = target;;) {
     const auto result = parse_object(ask(to, {method, group.scoped(step)}).body);
     count += result.value("count", std::uint64_t{0});
+    if (result.value("more", false))
+      continue;
     if (!result.contains("next"))
       return;
     step = with_parameter(with_parameter(target, "from", result["next"].dump()), "before",

@@ -47,8 +47,9 @@ std::optional<reply> await_workflow(const invocation& args,
 }
 
 int run_workflow_start(const invocation& args) {
-  const auto response =
-      ask_workflow(args, workflow_settings(args), {"POST", "", message_argument(args, "body")});
+  const auto response = ask_workflow(
+      args, workflow_settings(args),
+      {"POST", args.has("--join-existing") ? "?join_existing=true" : "", message_argument(args, "body")});
   if (!parse_object(response.body).value("started", true))
     print_note("the key has a run already, which keeps its input");
   print_result(args.as_json(), response, "key");
@@ -139,9 +140,11 @@ void add_workflow_message_commands(command& group) {
   const auto name = text_value("workflow", "Name of the workflow");
   const auto key = text_value("key", "Key of the run");
   const auto body = text_value("body", "The message as JSON, or - for standard input").required();
-  group.add_data("start", "Start a run unless its key has one, and print the key",
-                 R"(quorate workflow start checkout '{"order":"o1"}')", {name.required(), body},
-                 run_workflow_start);
+  group.add_data(
+      "start", "Start a run unless its key has one, and print the key",
+      R"(quorate workflow start checkout '{"order":"o1"}')",
+      {name.required(), body, flag("--join-existing", "Also succeed if the key's run has another input")},
+      run_workflow_start);
   group.add_data(
       "signal", "Send a signal to a run, and print its response or the key",
       R"(quorate workflow signal checkout Pay '{"order":"o1"}')",

@@ -21,6 +21,7 @@ const responseWaitMs = 3000;
 const rule = {
   name: "daily",
   cron: "0 6 * * *",
+  time_zone: "",
   every_ms: 0,
   overlap: "skip",
   missed: "latest",
@@ -28,8 +29,8 @@ const rule = {
   argument: "",
   after_ms: 0,
 };
-const ruleHelp = `Set either cron (five fields, in UTC) or every_ms. The field overlap is skip, queue, cancel or allow,
-  and missed is latest, all or skip.`;
+const ruleHelp = `Set either cron (five fields, in time_zone or else UTC) or every_ms. The field overlap is skip, queue,
+  cancel or allow, and missed is latest, all or skip.`;
 /** @type {Map<string, object>} */
 const templates = new Map().set("quorate::schedule_rule", rule).set("quorate::change_schedule", {rule});
 

@@ -119,7 +119,11 @@ function RunSteps({root, runKey, mayChange, erased}) {
       ${mayChange && run.status === "stopped" && control(root, runKey, "Retry", "The run continues from its last step.")}
       ${mayChange && run.ended_ms && control(root, runKey, "Erase", "The run and its result are erased, and its key can start again.", erased)}
     </p>
-    <${RunTimeline} steps=${run.steps ?? []} hasQuestions=${mayChange} />
+    ${
+      run.steps
+        ? html`<${RunTimeline} steps=${run.steps} hasQuestions=${mayChange} />`
+        : html`<p>The input and the steps need the right to read all keys of the workflow.</p>`
+    }
   </section>`;
 }
 

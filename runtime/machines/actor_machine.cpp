@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/machines/actor_machine.hpp"
 
+#include "actors/command_headers.hpp"
 #include "actors/ensure.hpp"
 #include "runtime/framework/effects/effect_rows.hpp"
 #include "runtime/framework/effects/singleton_leases.hpp"
@@ -36,9 +37,11 @@ public:
                                                          std::uint32_t level) const override {
     const auto link = command.kind == command_kind::machine ? trace_in(command.body) : std::string_view{};
     const auto kept = level >= envelope_options_level ? trace_link::basic_part(link) : std::string_view{};
-    if (kept == link)
+    const auto parts = split_headers(command.body);
+    if (kept == link && parts.fence.empty())
       return std::nullopt;
-    return std::string{with_trace(payload{std::string{command.body}}, kept).view()};
+    const payload unfenced{std::string{parts.sequence}.append(parts.command)};
+    return std::string{(kept == link ? unfenced : with_trace(unfenced, kept)).view()};
   }
 
   [[nodiscard]] feature_set features() const override { return host_.features(); }

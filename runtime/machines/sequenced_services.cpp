@@ -2,6 +2,7 @@
 #include "runtime/machines/sequenced_services.hpp"
 
 #include "actors/bytes.hpp"
+#include "runtime/machines/fence_table.hpp"
 
 #include <algorithm>
 #include <map>
@@ -10,14 +11,12 @@ namespace quorate {
 
 namespace {
 
-bool is_sequenced(const command_view& command) {
-  return command.body.size() >= sequence_header_bytes &&
-         static_cast<service_id>(command.body.front()) == sequence_service;
+bool has_headers(const command_view& command) {
+  return split_headers(command.body).command.size() != command.body.size();
 }
 
-command_view without_sequence_header(command_view command) {
-  if (is_sequenced(command))
-    command.body.remove_prefix(sequence_header_bytes);
+command_view without_headers(command_view command) {
+  command.body = split_headers(command.body).command;
   return command;
 }
 
@@ -27,7 +26,7 @@ class stream_table {
 public:
   explicit stream_table(machine_state& state) : state_(state) {}
 
-  /// Advances the command's stream if the command is in sequence. \pre is_sequenced(command)
+  /// Advances the command's stream if the command is in sequence. \pre it has a sequence header
   [[nodiscard]] bool admit(const command_view& command) {
     byte_reader in{command.body.substr(1)};
     const auto stream = in.little<std::uint64_t>();
@@ -94,47 +93,71 @@ payload sequenced(const sequence_header& header, std::string_view body) {
 
 void sequenced_services::apply(log_index index, std::span<const command_view> commands, machine_state& state,
                                std::vector<machine_answer>& answers) {
-  if (state.level() < sequence_level || std::ranges::none_of(commands, is_sequenced)) {
+  if (state.level() < sequence_level || std::ranges::none_of(commands, has_headers)) {
     services::apply(index, commands, state, answers);
     return;
   }
   stream_table streams{state};
   std::vector<command_view> admitted;
   admitted.reserve(commands.size());
-  std::vector<bool> rejected(commands.size());
+  std::vector<std::pair<std::size_t, machine_answer>> refused;  // with their positions
   for (std::size_t i = 0; i < commands.size(); ++i) {
-    rejected[i] = is_sequenced(commands[i]) && !streams.admit(commands[i]);
-    if (!rejected[i])
-      admitted.push_back(without_sequence_header(commands[i]));
+    auto command = commands[i];
+    const auto parts = split_headers(command.body);
+    const auto is_fenced = !parts.fence.empty() && state.level() >= fences_level;
+    auto refusal = !parts.sequence.empty() && !streams.admit(command)
+                       ? machine_answer{errc::precondition_failed, std::string{out_of_sequence}}
+                   : is_fenced ? pass_fence(parts.read_fence(), command.who, state)
+                               : std::nullopt;
+    command.body.remove_prefix(parts.sequence.size() + (is_fenced ? parts.fence.size() : 0));
+    if (refusal)
+      refused.emplace_back(i, std::move(*refusal));
+    else
+      admitted.push_back(command);
   }
   streams.save();
-  if (admitted.size() == commands.size()) {
+  if (refused.empty()) {
     services::apply(index, admitted, state, answers);
     return;
   }
   std::vector<machine_answer> results;
   services::apply(index, admitted, state, results);
-  auto next = results.begin();
-  for (const auto is_rejected : rejected)
-    answers.push_back(is_rejected ? machine_answer{errc::precondition_failed, std::string{out_of_sequence}}
-                                  : std::move(*next++));
+  auto next_result = results.begin();
+  auto next_refused = refused.begin();
+  for (std::size_t i = 0; i < commands.size(); ++i)
+    answers.push_back(next_refused != refused.end() && next_refused->first == i
+                          ? std::move((next_refused++)->second)
+                          : std::move(*next_result++));
+}
+
+void sequenced_services::skip_past(machine_state& state, std::uint64_t floor) const {
+  forget_fences(state);
+  services::skip_past(state, floor);
+}
+
+std::optional<std::vector<access_need>> sequenced_services::revised_needs(const command_view& command,
+                                                                          std::uint32_t level) const {
+  // Earlier releases do not look behind a fence.
+  if (level < fences_level && !split_headers(command.body).fence.empty())
+    return std::vector<access_need>{};
+  return services::revised_needs(command, level);
 }
 
 command_view sequenced_services::unwrapped(const command_view& command) const {
-  return without_sequence_header(command);
+  return without_headers(command);
 }
 
 bool sequenced_services::frees_space(const command_view& command) const {
-  return services::frees_space(without_sequence_header(command));
+  return services::frees_space(without_headers(command));
 }
 
 std::vector<access_need> sequenced_services::needs(const command_view& command) const {
-  return services::needs(without_sequence_header(command));
+  return services::needs(without_headers(command));
 }
 
 std::vector<access_need> sequenced_services::needs_in_state(const command_view& command,
                                                             const store_view& state) const {
-  return services::needs_in_state(without_sequence_header(command), state);
+  return services::needs_in_state(without_headers(command), state);
 }
 
 }  // namespace quorate

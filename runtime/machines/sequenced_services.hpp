@@ -27,7 +27,7 @@ inline constexpr std::string_view out_of_sequence = "The previous command of thi
 /// The invalid_command result of a cluster that cannot sequence commands.
 inline constexpr std::string_view sequencing_unsupported = "This cluster has no service 3.";
 
-/// Services that also execute sequenced commands. The positions of streams are kept in a table of fixed size. A
+/// Services that also execute sequenced and fenced commands. The positions of streams are kept in a table of fixed size. A
 /// stream that loses its slot to another only has some commands rejected, which the client sends again.
 /// Invariant: of the commands from one `first` to the next, those executed are a prefix, in order.
 class sequenced_services : public services {
@@ -36,6 +36,9 @@ public:
 
   void apply(log_index index, std::span<const command_view> commands, machine_state& state,
              std::vector<machine_answer>& answers) override;
+  void skip_past(machine_state& state, std::uint64_t floor) const override;
+  [[nodiscard]] std::optional<std::vector<access_need>> revised_needs(const command_view& command,
+                                                                      std::uint32_t level) const override;
   [[nodiscard]] bool frees_space(const command_view& command) const override;
   [[nodiscard]] std::vector<access_need> needs(const command_view& command) const override;
   [[nodiscard]] std::vector<access_need> needs_in_state(const command_view& command,

@@ -176,6 +176,7 @@ std::vector<event_rows> services::events() const {
       const std::string own(1, static_cast<char>(id));
       out.push_back({id, own + rows.prefix, rows.expand, rows.expand_if.empty() ? "" : own + rows.expand_if});
       out.back().hide_foreign = rows.hide_foreign;
+      out.back().expansion_version = rows.expansion_version.empty() ? "" : own + rows.expansion_version;
     }
   return out;
 }

@@ -167,6 +167,7 @@ void group::start(node_identity& who) {
   r.memory = memory();
   r.users = node_.users;
   r.rules_changed = node_.rules_changed;
+  r.secure_random = node_.secure_random;
   r.account = node_.account;
   auto program = node_.program;
   program.machine = {node_.machine};

@@ -61,6 +61,8 @@ struct node_setup {
       false;  ///< the same: whether everybody has to be allowed what he does, until the state says something else
   /// Called from the replica with the rules of who may do what, whenever they are others. May be null.
   std::function<void(shared_rules)> rules_changed = {};
+  /// For secrets. Without it, they come from the role's seeded generator, as in a simulation.
+  std::uint64_t (*secure_random)() = nullptr;
   node_timings timings;
   log_limits log;
   edge_limits clients;

@@ -43,7 +43,8 @@ feed_row event_log::row_of(const store_view& view, std::string_view key, std::st
   if (!expands_)
     expands_ =
         rows_.expand != nullptr && (rows_.expand_if.empty() || machine_view{view}.get(rows_.expand_if));
-  auto expanded = *expands_ ? rows_.expand(rows_.prefix, stored, machine_view{view}, filter_) : std::nullopt;
+  auto expanded =
+      *expands_ || version_ ? rows_.expand(rows_.prefix, stored, machine_view{view}, filter_) : std::nullopt;
   auto bytes = std::make_shared<const std::string>(expanded ? std::move(*expanded) : std::string{stored});
   constexpr std::size_t shared_bytes_min = 1'024;
   if (bytes->size() >= shared_bytes_min && !filter_) {
@@ -58,9 +59,14 @@ feed_row event_log::row_of(const store_view& view, std::string_view key, std::st
 
 void event_log::begin_at_end(const store_view& view) {
   forget();
+  version_ = version_in(view);
   const auto last = view.last(prefix_, prefix_ + ordered_key(UINT64_MAX));
   if (const auto key = last ? key_of(last->first) : std::nullopt)
     before_ = newest_ = std::string{*key};
+}
+
+std::optional<std::string> event_log::version_in(const store_view& view) const {
+  return rows_.expansion_version.empty() ? std::nullopt : machine_view{view}.get(rows_.expansion_version);
 }
 
 void event_log::forget() {
@@ -72,6 +78,9 @@ void event_log::forget() {
 }
 
 void event_log::read_new_rows(const store_view& view) {
+  // The rows in memory may show what the state now hides.
+  if (version_in(view) != version_)
+    return begin_at_end(view);
   std::size_t bytes = 0;
   auto many = false;
   view.scan(prefix_ + newest_.value_or(""), store_keys::end_of(prefix_),

@@ -53,12 +53,14 @@ public:
 private:
   /// The key behind the prefix; nothing if it is not that of an event row.
   [[nodiscard]] std::optional<std::string_view> key_of(std::string_view stored_key) const;
+  [[nodiscard]] std::optional<std::string> version_in(const store_view& view) const;
   [[nodiscard]] feed_row row_of(const store_view& view, std::string_view key, std::string_view stored) const;
 
   event_rows rows_;
   event_filter filter_;
   std::uint64_t inherited_end_ = 0;
   mutable std::optional<bool> expands_;  ///< known from the first row on; see event_rows::expand_if
+  std::optional<std::string> version_;   ///< see event_rows::expansion_version
   std::string prefix_;
   std::size_t kept_bytes_max_;
   memory_share share_;  ///< of that limit

@@ -150,6 +150,14 @@ bool executed_log::flush_at_rest(store& state, time_point now) {
   return !flushes_.running(flushed);
 }
 
+bool executed_log::purge_below(log_index index, store& state) {
+  if (index <= log_.first())
+    return false;
+  if (std::exchange(purged_below_, index) != index)
+    state.start_flush();
+  return true;
+}
+
 void executed_log::trim(const replica_view& group, replica_out& o) {
   const auto forgettable = log_.forgettable(group.peers.durable());
   if (forgettable > forgotten_ && forgettable > log_.first() && forgettable <= log_.next()) {
@@ -159,8 +167,12 @@ void executed_log::trim(const replica_view& group, replica_out& o) {
       o.send_now(group.to_epoch(), group.self(), forget{last.at});
   }
   const auto needed = server_.with_holds(group.peers.durable(), o.now());
+  const auto flushed = flushed_index(*group.setup.state);
+  auto purged = std::min({purged_below_, flushed, forgotten_});
+  for (const auto& [node, index] : needed)
+    purged = std::min(purged, index);
   const auto droppable =
-      keep_for_snapshots(log_.droppable(flushed_index(*group.setup.state), needed), group, o.now());
+      keep_for_snapshots(std::max(log_.droppable(flushed, needed), purged), group, o.now());
   if (droppable > log_.first()) {
     // The rows that a start needed to reach the forced epoch go with the first ones after it.
     o.erase(std::exchange(forced_, false) ? std::string{log_rows::prefix} : log_rows::key(log_.first()),

@@ -28,6 +28,8 @@ public:
   void flush_when_due(store& state, time_point now);
   /// Flushes before a shard sleeps. Returns false while a flush is running.
   [[nodiscard]] bool flush_at_rest(store& state, time_point now);
+  /// Has `trim` drop the entries below `index` as soon as all members have them. Returns whether some are left.
+  [[nodiscard]] bool purge_below(log_index index, store& state);
   /// Truncates this log and the protocol's, as far as the store and the peers allow.
   void trim(const replica_view& group, replica_out& o);
 
@@ -48,6 +50,7 @@ private:
   flush_schedule flushes_;
   log_server server_;
   log_index forgotten_;
+  log_index purged_below_;
   bool leftover_ = false;  ///< the journal has rows that do not fit the recovered log
   bool forced_ = false;    ///< it has rows below the log, which lead to a forced epoch
 };

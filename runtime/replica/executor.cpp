@@ -2,6 +2,7 @@
 #include "runtime/replica/executor.hpp"
 
 #include "actors/bytes.hpp"
+#include "actors/command_headers.hpp"
 #include "actors/ensure.hpp"
 #include "actors/execution_scope.hpp"
 #include "actors/fatal_storage_error.hpp"
@@ -135,6 +136,8 @@ status executor::load() {
     return std::move(*failed);
   shards_ = std::make_shared<const shard_map>(std::get<shard_map>(std::move(map)));
   if (auto failed = once_.load(store_))
+    return failed;
+  if (auto failed = erased_.load(store_))
     return failed;
   return sessions_.load(store_);
 }
@@ -283,6 +286,7 @@ std::unique_ptr<executor> executor::fork(changing_state& state) const {
   auto other = std::make_unique<executor>(machine_, state, session_limits{}, record_);
   other->sessions_ = sessions_.copy();
   other->once_ = once_;
+  other->erased_ = erased_;
   other->access_ = access_;
   other->shards_ = shards_;
   other->is_shard_ = is_shard_;
@@ -521,7 +525,7 @@ void executor::take_command(open_batch& batch, std::size_t position) {
   else if (c.kind == command_kind::program)
     programs_ = after_program_command(programs_, c.body, record_);
   else if (c.kind == command_kind::key_expiry)
-    take_expiry_step(c);
+    take_expiry_step(batch, c);
   else if (c.kind == command_kind::node && record_.ended())
     result = refusal_after_end(c.id, record_);
   else if (c.kind == command_kind::node)
@@ -535,10 +539,32 @@ void executor::take_command(open_batch& batch, std::size_t position) {
     take_session_command(batch, position);
 }
 
-void executor::take_expiry_step(const command_view& c) {
+void executor::take_expiry_step(open_batch& batch, const command_view& c) {
   // The children of a split copy the keys at any time after its seal.
-  if (record_.level() >= timed_keys_level && !record_.ended())
+  if (record_.level() < timed_keys_level || record_.ended())
+    return;
+  if (c.body == response_erasure::step)
+    erased_.take_step(store_, batch.index, sessions_, batch.writes);
+  else
     once_.take_step(c.body);
+}
+
+std::optional<outcome> executor::repeat_of(const command_view& c) const {
+  auto known = once_.find(store_, c.idempotency);
+  if (!known)
+    return std::nullopt;
+  response_erasure::hide(store_, *known);
+  return known->again(c, retry_hash(c));
+}
+
+void executor::hide_exception(const open_batch& batch, const command_view& c, outcome& result) {
+  if (!c.who.is_checked || c.who.is_admin || record_.level() < timed_keys_level ||
+      !is_for_actors(machine_, c) || failure_texts::is_of_crash(result.body.view()))
+    return;
+  const auto reference = std::to_string(group_.value) + '-' + std::to_string(batch.index.value);
+  handler_failures_.push_back("a command has failed, with the reference " + reference + ": " +
+                              std::string{result.body.view()});
+  result.body = payload{failure_texts::hidden(reference)};
 }
 
 outcome executor::open_session(const command_view& c, log_index index, std::size_t position) {
@@ -614,8 +640,8 @@ std::optional<outcome> executor::take_machine_command(open_batch& batch, std::si
   if (auto why = is_judged ? deny(batch, position, false) : std::nullopt)
     return outcome{c.id, errc::forbidden, payload{std::move(*why)}};
   if (!c.idempotency.empty()) {
-    if (const auto known = once_.find(store_, c.idempotency))
-      return known->again(c, retry_hash(c));
+    if (auto first = repeat_of(c))
+      return first;
     if (batch.keys.contains(idempotency_table::without_mark(c.idempotency))) {
       batch.again.push_back(position);
       return std::nullopt;
@@ -702,6 +728,8 @@ void executor::run_machine(open_batch& batch, bool awaited) {
       result.body = bodies.slice(next_body.take(answer.body.size()));
     else if (awaited || thrown)
       result.body = payload{answer.body};
+    if (thrown)
+      hide_exception(batch, fresh[i], result);
     if (fresh[i].kind == command_kind::node && is_for_actors(machine_, fresh[i])) {
       if (effect_wire::TurnReport report; report.ParseFromString(answer.shown))
         std::ranges::copy(report.failures(), std::back_inserter(handler_failures_));
@@ -719,9 +747,16 @@ void executor::run_machine(open_batch& batch, bool awaited) {
     // An exception's text may be the standard library's, which differs between builds: the state must not.
     if (thrown && !(programs_ && failure_texts::is_of_crash(answer.body)))
       answer.body = thrown_earlier;
-    if (!fresh[i].idempotency.empty() && is_final(fresh[i], answer.code, thrown))
-      once_.add(fresh[i].idempotency, {retry_hash(fresh[i]), {answer.code, answer.body, shown}},
+    if (!fresh[i].idempotency.empty() && is_final(fresh[i], answer, thrown)) {
+      const auto has_subject =
+          record_.level() >= timed_keys_level && !answer.body.empty() && is_for_actors(machine_, fresh[i]);
+      once_.add(fresh[i].idempotency,
+                {retry_hash(fresh[i]),
+                 {answer.code, answer.body, shown},
+                 std::string{has_subject ? fresh[i].key : ""},
+                 batch.index},
                 record_.level(), store_, batch.writes);
+    }
     sessions_.record(result.id, batch.index, {answer.code, std::move(answer.body), shown});
   }
   keep_machine_writes(batch);
@@ -736,18 +771,21 @@ std::uint64_t executor::retry_hash(command_view c) const {
   return idempotency_table::hash_of(c);
 }
 
-bool executor::is_final(const command_view& c, errc code, bool thrown) const {
+bool executor::is_final(const command_view& c, const machine_answer& answer, bool thrown) const {
   // No handler has run, and the command may be valid after an upgrade.
-  if (code == errc::invalid_command && !thrown && record_.level() >= actor_lifecycle_level)
+  if (answer.code == errc::invalid_command && !thrown && record_.level() >= actor_lifecycle_level)
     return !is_for_actors(machine_, c);
-  return code != errc::overloaded;
+  // The instance's successor may repeat the command.
+  const auto is_fenced = record_.level() >= fences_level && answer.code == errc::precondition_failed &&
+                         answer.body == stale_instance_text;
+  return answer.code != errc::overloaded && !is_fenced;
 }
 
 void executor::answer_duplicates(open_batch& batch) {
   for (const auto i : batch.again) {
     const auto& c = batch.commands[i];
-    if (const auto known = once_.find(store_, c.idempotency))
-      batch.results[i] = known->again(c, retry_hash(c));
+    if (auto first = repeat_of(c))
+      batch.results[i] = std::move(*first);
     else
       batch.results[i].code = errc::overloaded;
     remember(batch.results[i], batch.index);

@@ -9,6 +9,7 @@
 #include "runtime/replica/batch_digest.hpp"
 #include "runtime/replica/idempotency.hpp"
 #include "runtime/replica/program_settings.hpp"
+#include "runtime/replica/response_erasure.hpp"
 #include "runtime/replica/sessions.hpp"
 #include "runtime/replica/trial_kind.hpp"
 #include "runtime/shards/cuts.pb.h"
@@ -110,6 +111,7 @@ public:
   [[nodiscard]] std::uint64_t record_version() const { return record_version_; }
   [[nodiscard]] const sessions& open_sessions() const { return sessions_; }
   [[nodiscard]] const idempotency_table& idempotency_keys() const { return once_; }
+  [[nodiscard]] const effect_wire::ResponseErasure& erased_responses() const { return erased_.progress(); }
   /// Who may do what. Another object with every change.
   [[nodiscard]] shared_rules access() const { return access_; }
   /// Never null. Another object after every change, and after `load` and `force`.
@@ -133,7 +135,11 @@ private:
   [[nodiscard]] outcome open_session(const command_view& c, log_index index, std::size_t position);
   [[nodiscard]] outcome take_cut_command(const command_view& c, log_index index);
   void save_cut(open_batch& batch);
-  void take_expiry_step(const command_view& c);
+  void take_expiry_step(open_batch& batch, const command_view& c);
+  /// Returns the result of a command whose idempotency key is known.
+  [[nodiscard]] std::optional<outcome> repeat_of(const command_view& c) const;
+  /// Keeps the text of an exception in an actor's handler from a user who is no administrator, and logs it instead.
+  void hide_exception(const open_batch& batch, const command_view& c, outcome& result);
   void take_session_command(open_batch& batch, std::size_t position);
   /// These two return nothing if the outcome is known only after the machine has run.
   [[nodiscard]] std::optional<outcome> take_access_command(open_batch& batch, std::size_t position);
@@ -149,7 +155,7 @@ private:
   void end_record(open_batch& batch);
   void take_split_step(open_batch& batch, const command_view& c, wire::Split& split);
   /// Whether a retry under the same idempotency key gets this result, instead of being executed.
-  [[nodiscard]] bool is_final(const command_view& c, errc code, bool thrown) const;
+  [[nodiscard]] bool is_final(const command_view& c, const machine_answer& answer, bool thrown) const;
   void answer_duplicates(open_batch& batch);
   void remember(const outcome& result, log_index index);
 
@@ -171,6 +177,7 @@ private:
   changing_state& store_;
   sessions sessions_;
   idempotency_table once_;
+  response_erasure erased_;
   wire::Epoch record_;
   std::uint64_t record_version_ = 0;
   std::shared_ptr<const access_rules> access_;

@@ -14,13 +14,33 @@ std::string row_key(std::string_view key) {
   return std::string{store_keys::idempotent}.append(key);
 }
 
+/// In place of a key's number, it says that the rest is the batch's index, and that a subject precedes the response.
+constexpr std::uint64_t has_subject_bit = std::uint64_t{1} << 63;
+
 std::string encode(std::uint64_t number, const idempotency_table::record& r) {
   std::string out;
-  put_little(out, number);
+  put_little(out, r.subject.empty() ? number : has_subject_bit | r.index.value);
   put_little(out, r.command);
   put_little(out, static_cast<std::uint8_t>(r.first.code));
   put_little(out, static_cast<std::uint8_t>(r.first.shown));
-  return out += r.first.body;
+  if (!r.subject.empty())
+    put_little(out, static_cast<std::uint16_t>(r.subject.size()));
+  return out.append(r.subject).append(r.first.body);
+}
+
+std::optional<idempotency_table::record> decode_idempotency_row(std::string_view row) {
+  byte_reader in{row};
+  idempotency_table::record r;
+  const auto number = in.little<std::uint64_t>();
+  r.command = in.little<std::uint64_t>();
+  r.first.code = static_cast<errc>(in.little<std::uint8_t>());
+  r.first.shown = in.little<std::uint8_t>() != 0;
+  if ((number & has_subject_bit) != 0) {
+    r.index = log_index{number ^ has_subject_bit};
+    r.subject = in.take(in.little<std::uint16_t>());
+  }
+  r.first.body = in.take(in.left());
+  return in.ok() ? std::optional{std::move(r)} : std::nullopt;
 }
 
 /// What a key takes in the store beside its text, which it has twice, and its response.
@@ -64,17 +84,26 @@ std::optional<idempotency_table::record> idempotency_table::find(const store_vie
   key = without_mark(key);
   if (const auto known = fresh_.find(key); known != fresh_.end())
     return known->second;
-  const auto row = view.get(row_key(key));
-  if (!row)
-    return std::nullopt;
-  byte_reader in{*row};
-  record r;
-  static_cast<void>(in.little<std::uint64_t>());
-  r.command = in.little<std::uint64_t>();
-  r.first.code = static_cast<errc>(in.little<std::uint8_t>());
-  r.first.shown = in.little<std::uint8_t>() != 0;
-  r.first.body = in.take(in.left());
-  return in.ok() ? std::optional{std::move(r)} : std::nullopt;
+  return view.get(row_key(key)).and_then(decode_idempotency_row);
+}
+
+std::optional<std::string> idempotency_table::change_page(const store_view& view, std::string_view from,
+                                                          std::size_t count,
+                                                          const std::function<bool(record&)>& change,
+                                                          store_batch& writes) {
+  constexpr std::size_t bytes_max = std::size_t{4} << 20;
+  std::optional<std::string> next;
+  std::size_t bytes = 0;
+  view.scan(row_key(from), store_keys::end_of(store_keys::idempotent),
+            [&](std::string_view key, std::string_view row) {
+              bytes += row.size();
+              if (count-- == 0 || bytes > bytes_max)
+                next = key.substr(store_keys::idempotent.size());
+              else if (auto known = decode_idempotency_row(row); known && change(*known))
+                writes.put(std::string{key}, encode(0, *known));
+              return !next;
+            });
+  return next;
 }
 
 std::optional<outcome> idempotency_table::refuse_new(const store_view& view, const command_view& c) const {
@@ -102,7 +131,7 @@ void idempotency_table::add(std::string_view key, record what, std::uint32_t lev
   const auto is_automatic = time_if_automatic(key).has_value();
   key = without_mark(key);
   if (level >= timed_keys_level) {
-    const auto bytes = bytes_per_key + 2 * key.size() + what.first.body.size();
+    const auto bytes = bytes_per_key + 2 * key.size() + what.subject.size() + what.first.body.size();
     expiry_.add({std::string{key}, static_cast<std::uint32_t>(bytes), is_automatic});
     writes.put(row_key(key), encode(0, what));
   } else {

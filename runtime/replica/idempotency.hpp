@@ -7,6 +7,7 @@
 #include "runtime/replica/key_expiry.hpp"
 #include "runtime/replica/sessions.hpp"
 
+#include <functional>
 #include <map>
 #include <string>
 
@@ -21,6 +22,9 @@ public:
   struct record {
     std::uint64_t command = 0;  ///< hash of its key and its body
     sessions::stored_outcome first;
+    /// From feature level 10 on, of an actor's response: its routing key and its batch, for response_erasure.
+    std::string subject = {};
+    log_index index = {};
 
     /// For a command with this hash that comes under the same key.
     [[nodiscard]] outcome again(const command_view& c, std::uint64_t hash) const;
@@ -47,6 +51,13 @@ public:
   [[nodiscard]] std::uint64_t clock_ms() const { return expiry_.clock_ms(); }
   [[nodiscard]] bool has_keys() const { return expiry_.has_keys(next_); }
   [[nodiscard]] bool has_expired_keys() const { return expiry_.has_expired_keys(next_); }
+
+  /// Shows `change` up to `count` records from the key `from` on, and writes those for which it returns true. Returns the next key,
+  /// if there is one.
+  [[nodiscard]] static std::optional<std::string> change_page(const store_view& view, std::string_view from,
+                                                              std::size_t count,
+                                                              const std::function<bool(record&)>& change,
+                                                              store_batch& writes);
 
   [[nodiscard]] static std::uint64_t hash_of(const command_view& c);
   /// Returns the part of a key that identifies it.

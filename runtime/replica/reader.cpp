@@ -71,6 +71,12 @@ bool is_authenticated(const query& q, const access_rules& rules, bool is_shard) 
   return !q.who.name.empty() && (is_shard ? q.who.generation != unchecked_generation : rules.judged());
 }
 
+std::shared_ptr<const store_view> with_caller(std::shared_ptr<const store_view> state, const query& q,
+                                              const access_rules& rules, bool is_shard) {
+  return with_query_caller(std::move(state), q.who.name,
+                           is_shard ? q.who.generation == admin_generation : rules.is_admin(q.who));
+}
+
 query_result run_within_budget(const state_machine& machine, const query& q, const store_view& view,
                                const std::shared_ptr<answer_budget>& memory, bool may_block = false) {
   // The size of the answer is not known yet, so there must be room for a large one.
@@ -243,7 +249,7 @@ std::optional<query_result> reader::answer(const query& q, const read_job& job, 
     return query_result{q.id, instead.code, payload{std::move(instead.body)}};
   }
   if (!offload_ && is_authenticated(q, rules, is_shard_)) {
-    const machine_view named{with_query_caller(job.view, q.who.name)};
+    const machine_view named{with_caller(job.view, q, rules, is_shard_)};
     return run_within_budget(*machine_, q, cached_view{named, &cache}, memory_);
   }
   if (!offload_)
@@ -271,7 +277,7 @@ void reader::offload(node_id from, const query& q, const read_job& job, std::opt
   added->view = job.view;
   if (const auto rules = user_type ? rules_.of(*job.view) : nullptr;
       rules && is_authenticated(q, *rules, is_shard_))
-    added->view = with_query_caller(job.view, q.who.name);
+    added->view = with_caller(job.view, q, *rules, is_shard_);
   if (!added->cut_page)
     added->cache = user_type ? take_cache(user_caches_) : std::exchange(cache_, take_cache(spare_caches_));
   send_notices_at(added->notice_at, o);

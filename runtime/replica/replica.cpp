@@ -273,6 +273,8 @@ void replica::upkeep(out& o) {
   if (upkeep_due_)
     return;
   log_.flush_when_due(*setup_.state, o.now());
+  if (log_.purge_below(log_index{state_.idle().erased_responses().purged_below()}, *setup_.state))
+    keep_awake(shard_sleep::work::shared, o);
   advance_repair(o);
   expire_keys(o);
   if (!shard_)

@@ -158,7 +158,7 @@ private:
   void ask_for_clocks(out& o);
   /// Runs due timers, and delivers messages.
   void serve_effects(out& o);
-  /// Proposes to erase handled events if that is due. Returns whether it may become due while the shard sleeps.
+  /// Proposes to erase handled events, or the data of erased keys, if that is due. Returns whether it may become due while the shard sleeps.
   bool trim_events(out& o);
   /// While the shard sleeps: wakes it if a timer is due soon, and sets the alarm otherwise.
   void watch_timers(out& o);
@@ -213,6 +213,8 @@ private:
   /// Whoever looks at the rules beside the replica has these from now on.
   void tell_rules();
   void propose_now(propose fresh, out& o);
+  /// Puts a secret for the group ahead of the first command for actors; see group_secret.hpp.
+  void offer_secret(propose& fresh, out& o);
   /// `are_results`: they come from the state, and may have to wait for a confirmation.
   void answer(waiters::answers results, bool are_results, out& o);
   void propose_own(command_kind of_kind, payload body, out& o);

@@ -2,10 +2,13 @@
 // How a replica accepts commands, proposes them and withdraws them.
 #include "actors/machine_extensions.hpp"
 #include "runtime/framework/effects/effects_driver.hpp"
+#include "runtime/framework/effects/group_secret.hpp"
 #include "runtime/framework/replicated/trace_link.hpp"
+#include "runtime/framework/schema/stored_type.hpp"
 #include "runtime/replica/replica.hpp"
 #include "runtime/shards/pruning_machine.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace quorate {
@@ -33,8 +36,8 @@ void replica::on(node_id from, const client_submission& msg, out& o) {
 void replica::propose_now(propose fresh, out& o) {
   for (auto& c : fresh.commands)
     c.time_ms = 0;  // a client may have sent one
-  // A shard may reach a level later than the cluster, and a trace must not make a command fail.
-  if (effects_ && newest().level() < trace_link::whole_context_level)
+  // A shard may reach a level later than the cluster, and a trace or a fence must not make a command fail.
+  if (newest().level() < trace_link::whole_context_level)
     for (auto& c : fresh.commands)
       if (auto body =
               machine_extensions::of(*setup_.machine)
@@ -47,11 +50,25 @@ void replica::propose_now(propose fresh, out& o) {
   }
   if (!fresh.commands.empty() && fresh.commands.front().kind != command_kind::node)
     resting_.resume_before(fresh, intake_, group(), o.node_now());
+  if (effects_ && !effects_->has_secret() && newest().level() >= schema_level)
+    offer_secret(fresh, o);
   if (!fresh.commands.empty())
     keep_awake(shard_sleep::work::shared, o);
   // Between two epochs the commands wait, and are proposed when the new epoch's roles run.
   if (!fresh.commands.empty() && epochs_.is_open())
     o.send_now(group().to_epoch(), setup_.self, std::move(fresh));
+}
+
+void replica::offer_secret(propose& fresh, out& o) {
+  const auto first = std::ranges::find_if(fresh.commands, [](const command& c) { return c.time_ms != 0; });
+  if (first == fresh.commands.end())
+    return;
+  effect_wire::Request request;
+  auto& secret = *request.mutable_secret();
+  while (secret.size() < group_secret_bytes)
+    put_little(secret, setup_.secure_random ? setup_.secure_random() : o.prng().next());
+  fresh.commands.insert(first,
+                        intake_.own_command(command_kind::node, encode_effects_request(request), group()));
 }
 
 void replica::on(node_id from, const withdraw& msg, out& o) {

@@ -192,6 +192,8 @@ void replica::serve_effects(out& o) {
   }
   if (todo.ack)
     propose_own(command_kind::node, std::move(*todo.ack), o);
+  for (auto& zone : effects_->offer_time_zones(*setup_.state, roster_.members, o.node_now()))
+    propose_own(command_kind::node, std::move(zone), o);
   trim_events(o);
 }
 
@@ -203,7 +205,13 @@ bool replica::trim_events(out& o) {
     keep_awake(shard_sleep::work::shared, o);
     propose_own(command_kind::node, std::move(*todo.command), o);
   }
-  return todo.watches;
+  auto erasing = effects_->sweep_erasures(*setup_.state, state_.idle().erased_responses(), roster_.members,
+                                          o.node_now());
+  if (erasing.sweep)
+    propose_own(command_kind::node, std::move(*erasing.sweep), o);
+  if (erasing.erases_responses)
+    propose_own(command_kind::key_expiry, payload{std::string{response_erasure::step}}, o);
+  return todo.watches || erasing.watches;
 }
 
 void replica::watch_timers(out& o) {

@@ -36,6 +36,8 @@ struct replica_setup {
   bool users = false;  ///< as it was founded: everybody has to be allowed what he does
   /// Called with the rules of who may do what, whenever they are others. May be null.
   std::function<void(shared_rules)> rules_changed = {};
+  /// For secrets. Without it, they come from the role's seeded generator, as in a simulation.
+  std::uint64_t (*secure_random)() = nullptr;
   std::shared_ptr<const link_account> account = std::make_shared<instant_links>();
   std::uint32_t level = level_implied;  ///< the feature level of the first epoch
   bool announces_cluster = false;  ///< of group 0, if the node has a reconciler: it gets `cluster_changed`

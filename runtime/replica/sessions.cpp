@@ -227,6 +227,25 @@ bool sessions::is_open(const command_id& id) const {
   return found != open_.end() && id.number.value >= found->second.low && !find(id);
 }
 
+void sessions::forget_responses(log_index index, store_batch& writes) {
+  constexpr std::string_view text = "the command's response has been purged";
+  std::map<log_index, std::string> rows;
+  for (auto& [id, s] : open_)
+    for (auto& [number, in] : s.blocks)
+      for (auto sequence_number = number * block_slots; auto& place : in.slots) {
+        const command_id command{id, sequence{sequence_number++}};
+        if (place.what != slot::state::done || place.record >= index)
+          continue;
+        if (!place.result.body.empty()) {
+          count(s, std::ssize(text) - std::ssize(place.result.body));
+          place.result = {errc::unknown_outcome, std::string{text}};
+        }
+        put_row(rows[place.record], command, place.result);
+      }
+  for (auto& [record, row] : rows)
+    writes.put(store_keys::of(store_keys::outcome, record.value), std::move(row));
+}
+
 void sessions::save(log_index index, store_batch& writes) {
   // Only here: until the batch is done with, its outcomes are asked for.
   make_room();

@@ -77,6 +77,9 @@ public:
   /// Whether the command before this one is known to have had its turn. See `chained_bit`.
   [[nodiscard]] bool has_predecessor(const command_id& id) const;
 
+  /// Replaces the responses of the batches below `index` by `unknown_outcome`, also in their rows.
+  void forget_responses(log_index index, store_batch& writes);
+
   /// Adds what changed since the last call to the writes of the batch at `index`.
   void save(log_index index, store_batch& writes);
   /// Replaces everything by what the store holds.

@@ -116,6 +116,8 @@ void external_admission::admit_queries(shard_step& step) {
     step.admitted.queries.push_back({q.id, q.linearizable, q.request, step.who});
     if (step.is_unchecked)
       step.admitted.queries.back().who.generation = unchecked_generation;
+    else if (admission_.marks_admin(step.who))
+      step.admitted.queries.back().who.generation = admin_generation;
   }
 }
 

@@ -47,7 +47,7 @@ public:
   }
   /// Whether a write may free space. Called only while a shard has no room. A member may still refuse it.
   [[nodiscard]] virtual bool frees_space(const client_request& /*request*/) { return true; }
-  /// Whether this user's admitted commands get `admin_generation`, because a shard knows no roles.
+  /// Whether this user's admitted commands and queries get `admin_generation`, because a shard knows no roles.
   [[nodiscard]] virtual bool marks_admin(const principal& /*who*/) const { return false; }
   /// One sentence for no_such_keyspace.
   [[nodiscard]] virtual std::string why_unknown(std::string_view keyspace) const;

@@ -39,6 +39,8 @@ bool shard_reads::send(token id, entry& e, time_point now) {
   auto& calls = context_.calls.entry(to.node, holders_.route().group, e.body.size());
   calls.timeout = std::max(calls.timeout, e.routed.deadline - now);
   calls.queries.push_back({id, linearizable, e.body, request.who});
+  if (context_.setup.policy->marks_admin(request.who))
+    calls.queries.back().who.generation = admin_generation;
   return true;
 }
 

@@ -31,6 +31,7 @@ node_admin::node_admin(parts given, std::shared_ptr<const backup_format> other_f
                               given.shard_machines),
       cuts_({given.storage, given.spec.machine, [this] { return parts_.host.shard_view(); },
              std::bind_front(&node_admin::submit, this), given.calendar_ms}),
+      purge_(given.storage, [this] { return parts_.host.shard_view(); }),
       other_format_(std::move(other_format)) {}
 
 void node_admin::reconfigure(reconfiguration_request request,

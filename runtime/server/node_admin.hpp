@@ -7,6 +7,7 @@
 #include "runtime/recovery/history_watch.hpp"
 #include "runtime/recovery/node_storage.hpp"
 #include "runtime/server/node_cuts.hpp"
+#include "runtime/server/node_purge.hpp"
 #include "runtime/server/node_shard_backups.hpp"
 #include "runtime/server/timed_reader.hpp"
 
@@ -50,6 +51,7 @@ public:
   [[nodiscard]] status set_log(const log_request& request) override;
   [[nodiscard]] std::string log_levels() const override { return parts_.log.levels_text(); }
   void repair_programs(const program_request& request) override { parts_.host.repair_programs(request); }
+  [[nodiscard]] std::optional<purge_progress> purge(std::uint64_t id) override { return purge_.progress(id); }
 
   /// Takes the replies for `edge`.
   void deliver(const std::vector<client_reply>& replies);
@@ -67,6 +69,7 @@ private:
   parts parts_;
   node_shard_backups backups_;
   node_cuts cuts_;
+  node_purge purge_;
   const std::shared_ptr<const backup_format> other_format_;
   std::mutex mutex_;
   std::map<token, reply_handler> pending_;

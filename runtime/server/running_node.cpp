@@ -463,6 +463,7 @@ void running_node::assembly::start_roles(const http_options& http) {
   h.node.room = capacity_->room();
   h.node.measured = capacity_->measured();
   h.node.rules_changed = std::bind_front(&node_access::set_rules, access_.get());
+  h.node.secure_random = &random_number;
   h.access = access_->control();
   h.loop = transport::loop(*system_);
   h.alarms = transport::alarms(*system_);

@@ -20,6 +20,7 @@ inline constexpr std::string_view idempotent =
     "i";  ///< + key: what became of a client's command, see idempotency_table
 inline constexpr std::string_view idempotent_order = "j";   ///< + number: their keys, below feature level 10
 inline constexpr std::string_view idempotent_expiry = "h";  ///< when they expire, see key_expiry
+inline constexpr std::string_view response_erasure = "r";   ///< an effect_wire::ResponseErasure
 inline constexpr std::string_view shard_map = "k";          ///< in group 0, see runtime/shards/map_keys.hpp
 inline constexpr std::string_view access = "u";  ///< users and what they may do, see runtime/access/rows.hpp
 

@@ -595,6 +595,11 @@ void rocks_store::keep_files() {
     reclaimer_->keep_files();
 }
 
+std::string_view rocks_store::purge(std::uint64_t id) {
+  const std::shared_lock guard{reopening_};
+  return reclaimer_ ? reclaimer_->purge(id) : "its store is being replaced";
+}
+
 std::shared_ptr<file_source> rocks_store::offer_files() {
   // The checkpoint keeps files that compactions replace meanwhile, in the worst case all of them.
   const auto disk = space();

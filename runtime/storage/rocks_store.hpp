@@ -114,6 +114,8 @@ public:
   [[nodiscard]] status keep_copy(const std::string& name) override;
   /// Ends the compactions that reclaim space, because the store will be erased and others share its files. From any thread.
   void keep_files();
+  /// See space_reclaimer::purge. \pre the erasures have been flushed
+  [[nodiscard]] std::string_view purge(std::uint64_t id);
 
   /// Is told of the first write or flush that fails, on the thread that asked for it. Set before the first
   /// write.

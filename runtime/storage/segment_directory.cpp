@@ -208,6 +208,14 @@ status segment_directory::keep_spare(std::size_t bytes) {
   return std::nullopt;
 }
 
+status segment_directory::stop_reusing_files() {
+  first_reused_ = newest()->current().number + 1;
+  for (; !spares_.empty(); spares_.pop_back())
+    if (auto failed = disk_.remove(spares_.back()->path()))
+      return failed;
+  return disk_.sync_directory(path_);
+}
+
 segment_file::opened segment_directory::take_spare(std::size_t bytes) {
   std::erase_if(spares_, has_left_its_path);
   const auto fits =
@@ -255,8 +263,9 @@ status segment_directory::give_up_oldest() {
   auto oldest = std::move(files_.begin()->second);
   files_.erase(files_.begin());
   // A reader may still hold it; its blocks are freed with the last owner.
-  if (oldest.use_count() > 1 || spares_.size() >= sizes_.spares_max ||
-      oldest->size() != sizes_.segment_bytes || has_left_its_path(oldest))
+  if (oldest.use_count() > 1 || oldest->current().number < first_reused_ ||
+      spares_.size() >= sizes_.spares_max || oldest->size() != sizes_.segment_bytes ||
+      has_left_its_path(oldest))
     return disk_.remove(oldest->path());
   if (auto failed = oldest->retire())
     return failed;

@@ -65,6 +65,8 @@ public:
   [[nodiscard]] status discard_oldest();
   /// Makes sure that the next `begin_next` finds a file of `bytes`. A failure changes nothing.
   [[nodiscard]] status keep_spare(std::size_t bytes);
+  /// Removes the spares, which still have the records of their last use. The files in use will not become spares.
+  [[nodiscard]] status stop_reusing_files();
 
   /// Whether the path still leads to the directory that was read. Errors: corrupt, and io_failed if that is unknown.
   [[nodiscard]] status check_presence() const;
@@ -91,6 +93,7 @@ private:
   std::vector<std::string> notes_;
   status unreadable_;
   std::uint64_t next_name_ = 1;
+  std::uint64_t first_reused_ = 0;  ///< the files of earlier generations are not used again
   bool names_durable_ = false;
 };
 

@@ -478,6 +478,28 @@ std::variant<std::uint64_t, failure> segment_journal::replace_oldest(const std::
   return std::uint64_t{most};
 }
 
+std::set<batch_id> segment_journal::batches_outside(group_id group, std::string_view from,
+                                                    std::string_view to) const {
+  std::set<batch_id> found;
+  const std::lock_guard guard{mutex_};
+  for (const auto& [id, b] : index_.batches())
+    if (id.group == group)
+      found.insert(id.batch);
+  const auto& rows = index_.rows();
+  for (auto it = rows.lower_bound(from); it != rows.end() && it->first < to; ++it)
+    if (const auto& batch = it->second.batch)
+      found.erase(batch->batch);
+  return found;
+}
+
+std::variant<std::uint64_t, failure> segment_journal::stop_reusing_files() {
+  const std::lock_guard writing{writer_mutex_};
+  if (auto failed = directory_.stop_reusing_files())
+    return std::move(*failed);
+  count();
+  return head_->current().number;
+}
+
 // --- reading -------------------------------------------------------------------------------------
 
 std::variant<std::string, failure> segment_journal::body_of(const stored_batch& b, const group_batch_id& id) {

@@ -82,6 +82,15 @@ public:
   /// the bytes moved. Unreadable data or a lack of space leave the journal usable; a failed write counts like that of a commit.
   [[nodiscard]] std::variant<std::uint64_t, failure> replace_oldest(const std::set<std::uint64_t>& damaged);
 
+  // For a purge, from any thread.
+
+  /// The group's batches to which no row in [from, to) refers.
+  [[nodiscard]] std::set<batch_id> batches_outside(group_id group, std::string_view from,
+                                                   std::string_view to) const;
+  /// Makes sure that later generations get new files, and returns the current one. Erased rows are then gone from all files
+  /// once `replace_oldest` has removed that. Errors: io_failed.
+  [[nodiscard]] std::variant<std::uint64_t, failure> stop_reusing_files();
+
 private:
   /// The data that has to be written again before a file is given up.
   struct live_data {

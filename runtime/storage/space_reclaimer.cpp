@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/storage/space_reclaimer.hpp"
 
+#include "runtime/storage/file_list.hpp"
 #include "runtime/storage/level_migration.hpp"
 #include "runtime/storage/linked_files.hpp"
 #include "runtime/storage/rewrite_room.hpp"
 
 #include <algorithm>
 #include <future>
+#include <set>
 
 namespace quorate {
 
@@ -66,6 +68,16 @@ void space_reclaimer::compact_soon() {
   job_.run_soon();
 }
 
+std::string_view space_reclaimer::purge(std::uint64_t id) {
+  if (id <= purge_done_)
+    return {};
+  if (purge_asked_.exchange(id) != id)
+    job_.run_soon();
+  return is_purge_stuck_
+             ? "its files cannot be rewritten while the disk lacks room, or a backup or a transfer reads them"
+             : "it is rewriting its files";
+}
+
 void space_reclaimer::make_room_for(std::uint64_t bytes) {
   const auto written = written_bytes_.load();
   // Waiting helps only if enough has been written since the last time.
@@ -94,8 +106,8 @@ duration space_reclaimer::run_round(const std::stop_token& stop) {
   lock.lock();
   requests_served_ = request;
   wakeup_.notify_all();
-  const auto idle = keeps_files_ || (!was_written && !is_asked_ && !census_ && ranges_.empty() &&
-                                     clock::now() < next_reshape_);
+  const auto idle = keeps_files_ || (!was_written && !is_asked_ && purge_asked_ <= purge_done_ && !census_ &&
+                                     ranges_.empty() && clock::now() < next_reshape_);
   const auto ticks = idle ? std::min(thread_->jobs(), idle_ticks_max) : 1;
   resting_ = ticks > 1;
   return reclaim_tick * static_cast<duration::rep>(ticks);
@@ -132,6 +144,7 @@ void space_reclaimer::look(const std::stop_token& stop, bool writer_waits) {
     return;
   }
   compact_if_asked(stop);
+  purge_if_asked(stop);
   limit_blob_garbage(stop);
   if (is_full)
     next_reshape_ = clock::now() + futile_pause_max;
@@ -153,6 +166,45 @@ void space_reclaimer::compact_if_asked(const std::stop_token& stop) {
     return;
   is_asked_ = true;
   next_asked_compaction_ = clock::now() + futile_pause_min + 4 * (clock::now() - began);
+}
+
+void space_reclaimer::purge_if_asked(const std::stop_token& stop) {
+  const auto began = clock::now();
+  const auto id = purge_asked_.load();
+  if (id <= purge_done_ || began < next_asked_compaction_)
+    return;
+  std::error_code error;
+  if (std::exchange(purging_, id) != id) {
+    purged_files_.clear();
+    // Checkpoints that are being sent have links in subfolders.
+    for (std::filesystem::recursive_directory_iterator entry{directory_, error}, end; !error && entry != end;
+         entry.increment(error))
+      if (is_data_file(entry->path().filename().string()) &&
+          entry->path().string().find("/damaged-", directory_.string().size()) == std::string::npos)
+        purged_files_.push_back(entry->path());
+  }
+  if (error) {
+    purging_ = 0;
+    return;
+  }
+  std::set<std::uint64_t> live;
+  const auto files = database_.files();
+  for (const auto& blob : files.blob_files)
+    live.insert(blob.blob_file_number);
+  for (const auto& level : files.levels)
+    for (const auto& table : level.files)
+      live.insert(table.file_number);
+  const auto has_live = std::ranges::any_of(purged_files_, [&](const std::filesystem::path& file) {
+    return live.contains(std::strtoull(file.filename().c_str(), nullptr, 10));
+  });
+  const auto is_rewritten = !has_live || compact(stop, nullptr, true, 1.0);
+  std::erase_if(purged_files_,
+                [&](const auto& file) { return !std::filesystem::exists(file, error) && !error; });
+  is_purge_stuck_ = !is_rewritten || (!has_live && !purged_files_.empty());
+  if (purged_files_.empty())
+    purge_done_ = id;
+  else if (!is_rewritten)
+    next_asked_compaction_ = clock::now() + futile_pause_min + 4 * (clock::now() - began);
 }
 
 void space_reclaimer::compact_erased_ranges(const std::stop_token& stop) {

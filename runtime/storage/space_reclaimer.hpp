@@ -42,6 +42,9 @@ public:
   void erased(std::string from, std::string to);
   /// Asks for a flush and a compaction of the whole database, whatever its size and load. From any thread.
   void compact_soon();
+  /// Has all present files replaced by ones without erased rows, unless that has been asked for with this ID or a higher one.
+  /// Returns what it still waits for, or an empty text. From any thread.
+  [[nodiscard]] std::string_view purge(std::uint64_t id);
   /// Called by the writing thread before a write. Deletes first add to the history, so they can outrun compaction; if the
   /// write would leave too little space to compact it, this waits for a compaction, for a few seconds at most.
   void make_room_for(std::uint64_t bytes);
@@ -67,6 +70,7 @@ private:
   void look(const std::stop_token& stop, bool writer_waits);
   void compact_erased_ranges(const std::stop_token& stop);
   void compact_if_asked(const std::stop_token& stop);
+  void purge_if_asked(const std::stop_token& stop);
   /// Continues the census. Returns true when it ends with much garbage.
   [[nodiscard]] bool finds_garbage();
   /// Takes one step against garbage in blob files, if there is enough to be worth it under load.
@@ -101,6 +105,9 @@ private:
   std::atomic<bool> has_erasures_ = true;  ///< since the last census began
   std::atomic<bool> is_asked_ = false;     ///< by `compact_soon`
   std::atomic<bool> is_short_ = false;
+  std::atomic<std::uint64_t> purge_asked_ = 0;
+  std::atomic<std::uint64_t> purge_done_ = 0;
+  std::atomic<bool> is_purge_stuck_ = false;
   std::atomic<bool> keeps_files_ = false;
   std::atomic<bool> resting_ = false;  ///< in a long pause, which a write ends
 
@@ -127,6 +134,8 @@ private:
   std::optional<std::pair<std::uint64_t, std::uint64_t>> counted_;
   clock::time_point next_blob_compaction_;
   clock::time_point next_reshape_;
+  std::uint64_t purging_ = 0;  ///< the purge that waits for `purged_files_` to go
+  std::vector<std::filesystem::path> purged_files_;
   std::uint64_t merge_upto_ = 0;  ///< the number of the last blob file that is being merged
   std::uint64_t blob_bytes_low_ =
       0;  ///< the least that blob files took since the last search for their garbage

@@ -112,12 +112,11 @@ struct orders {
     }
   }
   void on(const Expire&, quorate::state& state) const { give_back(state, "expired"); }
-  void on(const quorate::undelivered<Take>& returned, quorate::state& state) const {
-    const auto is_bug = state.version() >= 2 && !returned.rejected();  // not a lack of stock or money
+  void on(const quorate::undelivered<Take>&, quorate::state& state) const {
     if (status(state).get() == "reserving")
-      fail(state, is_bug ? "failed" : "sold out");
+      fail(state, "sold out");
     else
-      give_back(state, is_bug ? "failed" : "declined");
+      give_back(state, "declined");
   }
   [[nodiscard]] std::string on(const Status&, const quorate::state& state) const {
     return state.entity().value<std::string>("status").get_or("unknown");

@@ -1381,6 +1381,7 @@ class Event:
     task: str = ""  # The token under which a task's outcome is reported.
     traceparent: str = ""  # The W3C headers, if the event belongs to a trace. Pass them on to continue that.
     tracestate: str = ""
+    cause: str = ""  # Names the waiting command that has caused it.
 
     @property
     def name(self) -> str:
@@ -1449,7 +1450,7 @@ def _key_in(fields: Mapping[str, Any]) -> str | bytes | None:
 def _event_from(fields: Mapping[str, Any]) -> Event:
     return Event(fields["id"], fields["type"], _Store._text(fields, "body"), _key_in(fields),
                  fields["position"], fields["time_ms"], 0, fields.get("attempt", 0), fields.get("task", ""),
-                 fields.get("traceparent", ""), fields.get("tracestate", ""))
+                 fields.get("traceparent", ""), fields.get("tracestate", ""), cause=fields.get("cause", ""))
 
 
 def _trace_headers(traceparent: str | None, tracestate: str | None) -> dict[str, str]:
@@ -1659,15 +1660,18 @@ class Actor:
         return self._cluster._parse(response, writes)
 
     def call_and_wait(self, message: str, body: Any, wait_for: str | Iterable[str], timeout: float = 30.0, *,
-                      idempotency_key: str | None = None) -> Event:
-        """Sends a command, and returns its entity's next event that has one of the types `wait_for`.
+                      idempotency_key: str | None = None, any_cause: bool = False) -> Event:
+        """Sends a command, and returns the first event of the types `wait_for` that it causes in its entity.
 
         Raises Pending if the command was executed, but no event has arrived after `timeout` seconds.
+
+        any_cause: Also accepts an event that another command causes, such as a worker's.
         """
         types, deadline = _event_types(wait_for), time.monotonic() + timeout
         key, text = idempotency_key or _automatic_key(), _message_json({} if body is None else body)
         self._look_up()
-        cluster, path = self._cluster, self._path(message, {"wait_for": ",".join(types)})
+        cluster = self._cluster
+        path = self._path(message, {"wait_for": ",".join(types), "any_cause": "true" if any_cause else None})
         # A repeated command would be executed again once a busy group has forgotten its key.
         arguments = key, path, hash(text)
         if arguments in cluster._waits:
@@ -1683,7 +1687,7 @@ class Actor:
         wait = _Wait(self, message, types, key, response[1]["X-Quorate-Shard"])
         try:
             pending = cluster._parse(response, True)
-            wait.key, wait.start = _key_in(pending), pending["from"]
+            wait.key, wait.start, wait.cause = _key_in(pending), pending["from"], pending.get("cause", "")
             if event := wait.read(deadline):
                 return event
             outcome = f"{' or '.join(types)} did not follow in {timeout} s"
@@ -1730,6 +1734,14 @@ class Actor:
         body = json.dumps({name: value for name, value in row.items() if name not in unused})
         path = self._path("entity", self._entity_parameters(key))
         return str(self._cluster._json("PUT", path, body)["version"])
+
+    def erase(self, key: str | bytes) -> bool:
+        """Erases an entity with its timers, events and dead letters, and returns whether it had any rows.
+
+        Needs `admin`. `quorate purge` then removes them from the nodes' files.
+        """
+        self._look_up()
+        return bool(self._cluster._json("DELETE", self._path("entity", self._entity_parameters(key)))["count"])
 
     @staticmethod
     def _entity_parameters(key: str | bytes) -> dict[str, object]:
@@ -1853,13 +1865,16 @@ class Workflow:
     def _described(run: Mapping[str, Any]) -> dict[str, Any]:
         return {name: value for name, value in run.items() if name != "key_base64"} | {"key": _key_in(run)}
 
-    def start(self, body: Any, *, traceparent: str | None = None, tracestate: str | None = None) -> bool:
+    def start(self, body: Any, *, join_existing: bool = False, traceparent: str | None = None,
+              tracestate: str | None = None) -> bool:
         """Starts a run with this input unless its key has one, and returns whether it did.
 
+        join_existing: Returns False if that run has another input, instead of raising Refused (412).
         traceparent, tracestate: As for `Actor.call`.
         """
         trace = _trace_headers(traceparent, tracestate)
-        answer = self._cluster._json("POST", self._path(""), _message_json(body), trace)
+        path = self._path("", join_existing="true" if join_existing else None)
+        answer = self._cluster._json("POST", path, _message_json(body), trace)
         return bool(answer["started"])
 
     def signal(self, message: str, body: Any, *, idempotency_key: str | None = None, start: Any = None,
@@ -2169,6 +2184,7 @@ class _Wait:
     shard: str | None
     key: str | bytes | None = None
     start: int = 0  # No awaited event has a lower position.
+    cause: str = ""  # Of the awaited events; empty if any counts.
     loss: Refused | None = None  # Set if the position is unknown, because events were erased.
 
     def read(self, deadline: float) -> Event | None:
@@ -2177,10 +2193,14 @@ class _Wait:
         events = self.actor._follow(own, self.key, self.shard, self.start, deadline)
         with contextlib.closing(events):
             for position, event in events:
-                if event and event.key == self.key and (event.type in self.types or event.name in self.types):
+                if event and self._is_awaited(event):
                     return event
                 self.start = max(self.start, position + 1)
         return None
+
+    def _is_awaited(self, event: Event) -> bool:
+        has_cause = self.cause in ("", event.cause) or event.type == "quorate.workflow_wire.Ended"
+        return has_cause and event.key == self.key and (event.type in self.types or event.name in self.types)
 
     def pending(self, outcome: str) -> Pending:
         return Pending(f"{self.message} was executed, but {outcome}", self.idempotency_key, self.resume)

@@ -52,7 +52,7 @@ struct sale {
     if (!flow.ask<seats>("seats", Reserve{order.seat, order.buyer}))
       return "taken";
     if (!is_paid_in_time(flow)) {
-      flow.ask<seats>("seats", Release{order.seat});
+      flow.ask<seats>("seats", Release{order.seat}).value();
       return "unpaid";
     }
     return "sold";

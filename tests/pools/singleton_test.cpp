@@ -87,7 +87,7 @@ TEST_CASE("a singleton has one instance, which follows its node's crash, partiti
   }
 }
 
-TEST_CASE("a fence refuses a stale instance, for each entity that has seen its successor") {
+TEST_CASE("a group that has seen its successor refuses every command of a stale instance") {
   for (const auto* keyspace : {"", "accounts"}) {
     singleton_fixture f{{.handles = {.keyspace = keyspace}}};
     CHECK(outcome_of(f.cluster.call(f.single, Bill{"a", 1})) == "ok");
@@ -97,9 +97,14 @@ TEST_CASE("a fence refuses a stale instance, for each entity that has seen its s
 
     const auto refused = f.cluster.call(stale, Bill{"a", 3});
     CHECK(outcome_of(refused) == "rejected precondition_failed");
-    CHECK(error_message(refused.error()).find("is stale") != std::string::npos);
+    CHECK(error_message(refused.error()).find("a later instance") != std::string::npos);
     CHECK(value_of(f.cluster.call(f.cluster.actor<ledger>("ledger"), LastDay{"a"})) == 2);
-    CHECK(outcome_of(f.cluster.call(stale, Bill{"b", 3})) == "ok");
+    // These need no explicit fence.
+    auto& handles = f.log->instances.front().cluster();
+    const auto unfenced = f.cluster.call(handles.actor<ledger>("ledger"), Bill{"a", 3});
+    CHECK(outcome_of(unfenced) == "rejected precondition_failed");
+    CHECK(value_of(f.cluster.call(handles.actor<ledger>("ledger"), LastDay{"a"})) == 2);
+    CHECK(outcome_of(f.cluster.call(f.cluster.actor<ledger>("ledger"), Bill{"a", 4})) == "ok");
   }
 }
 

@@ -62,11 +62,15 @@ using namespace std::chrono_literals;
 struct ledger {
   static constexpr bool in_every_keyspace = true;
   static std::string key(const Billed& m) { return m.account; }
+  static std::string key(const Bill& m) { return m.account; }
   static std::string key(const LastDay& m) { return m.account; }
   void on(const Billed& m, quorate::state& state) const {
     state.fence("worker", m.token);
     state.entity().value<std::int64_t>("day").put(m.day);
     state.publish(Bill{m.account, m.day});
+  }
+  void on(const Bill& m, quorate::state& state) const {
+    state.entity().value<std::int64_t>("day").put(m.day);
   }
   std::int64_t on(const LastDay&, const quorate::state& state) const {
     return state.entity().value<std::int64_t>("day").get_or(0);
@@ -134,7 +138,7 @@ inline auto worker_function(const std::shared_ptr<work_log>& log) {
 }
 
 inline auto ledger_actor() {
-  return replicate<ledger, Billed, LastDay>("ledger");
+  return replicate<ledger, Bill, Billed, LastDay>("ledger");
 }
 
 template <class T>

@@ -132,9 +132,9 @@ struct transfers {
   static std::string key(const Transfer& transfer) { return transfer.run; }
 
   std::int64_t run(const Transfer& transfer, quorate::flow& flow) const {
-    flow.ask<accounts>("accounts", Deposit{transfer.from, -transfer.amount});
+    flow.ask<accounts>("accounts", Deposit{transfer.from, -transfer.amount}).value();
     own.make(transfer.mistake);
-    flow.ask<accounts>("accounts", Deposit{transfer.to, transfer.amount});
+    flow.ask<accounts>("accounts", Deposit{transfer.to, transfer.amount}).value();
     return own.fee;
   }
 

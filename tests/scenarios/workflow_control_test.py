@@ -23,6 +23,7 @@ HAGGLE = "/keyspaces/trips/workflows/haggle"
 OFFER = HAGGLE + "/signals/Offer"
 TIMETABLE = "/workflows/timetable"
 HOUR_MS = 3_600_000
+RULE = {"name": "s", "overlap": "skip", "missed": "latest"}
 
 
 def offer(key, price):
@@ -309,26 +310,26 @@ class ScheduleTest(ControlCase):
     def test_a_schedule_is_created_changed_and_cancelled(self):
         self.open()
         timetable = self.client().workflow("timetable")
-        self.call("POST", TIMETABLE, {"name": "s", "cron": "61 * * * *"}, status=412)
-        self.call("POST", TIMETABLE, {"name": "s", "cron": "0 6 1 1 *"})
+        self.call("POST", TIMETABLE, RULE | {"cron": "61 * * * *"}, status=412)
+        self.call("POST", TIMETABLE, RULE | {"cron": "0 6 1 1 *"})
         run = self.call("GET", TIMETABLE + "/run?key=s")
         self.assertRegex(run["status_text"], r"next at \d{4}-01-01T06:00:00Z")
         self.assertEqual(run["status_value"]["rule"]["overlap"], "skip")
         change = TIMETABLE + "/signals/change_schedule"
-        self.call("POST", change, {"rule": {"name": "s", "every_ms": 1}}, status=412)
+        self.call("POST", change, {"rule": RULE | {"every_ms": 1}}, status=412)
 
-        status = timetable.signal("change_schedule", {"rule": {"name": "s", "every_ms": 1000}})
+        status = timetable.signal("change_schedule", {"rule": RULE | {"every_ms": 1000}})
         self.assertEqual(status["next_ms"] % 1000, 0)
         first = wait_until("a run", lambda: timetable.show("s")["status_value"]["running"])
         wait_until("its start", lambda: [run["key"] for run in self.trips.runs()] == [first])
         self.trips.signal("Confirm", {"trip": first})
         wait_until("the next run", lambda: len(list(self.trips.runs(prefix="s@"))) == 2)
-        paused = json.dumps({"rule": {"name": "s", "every_ms": 1000, "paused": True}})
+        paused = json.dumps({"rule": RULE | {"every_ms": 1000, "paused": True}})
         self.assertEqual(json.loads(self.cli("workflow", "signal", "timetable", "change_schedule", paused))
                          ["next_ms"], 0)
 
         self.cli("workflow", "cancel", "timetable", "s")
-        wait_until("a free name", lambda: timetable.start({"name": "s", "cron": "0 6 1 1 *"}))
+        wait_until("a free name", lambda: timetable.start(RULE | {"cron": "0 6 1 1 *"}))
 
 
 class CommandLineTest(ControlCase):
@@ -402,7 +403,7 @@ class AccessTest(ControlCase):
 
         planner = self.user("planner", {"verbs": ["read", "write"], "service": "actors"})
         self.call("POST", "/workflows/errand", {"trip": "a"}, token=planner)
-        rule = {"name": "s", "cron": "0 6 1 1 *"}
+        rule = RULE | {"cron": "0 6 1 1 *"}
         change = TIMETABLE + "/signals/change_schedule"
         self.call("POST", "/actors/timetable/schedule_rule", rule, status=403, token=planner)
         for target, body in [(TIMETABLE, rule), (change, {"rule": rule}),

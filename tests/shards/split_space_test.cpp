@@ -2,6 +2,7 @@
 // Splits on small disks take only the room that was counted for them.
 #include "runtime/machines/kv/requests.hpp"
 #include "runtime/shards/shard_ancestry.hpp"
+#include "runtime/shards/shard_view.hpp"
 #include "tests/shards/split_scenarios.hpp"
 
 namespace quorate::testing::live_split {

@@ -61,7 +61,8 @@ TEST_CASE("callers that no longer wait leave room for others") {
       if (begin.number != 100)
         return parent_and_child({})(begin, flow);
       const auto timeout = how == "timeout" ? std::optional<quorate::flow_duration>{1s} : std::nullopt;
-      flow.call_all<script>("script", std::vector(100, Begin{"child", -1}), timeout);
+      const quorate::call_options options{.timeout = timeout, .cancel_abandoned = false};
+      flow.call_all<script>("script", std::vector(100, Begin{"child", -1}), options).front().ignore();
       return std::string{};
     }};
     o.start("many", 100);
@@ -79,7 +80,7 @@ TEST_CASE("callers that no longer wait leave room for others") {
 }
 
 TEST_CASE("a call can cancel the run that it has started") {
-  office o{parent_and_child({.timeout = 1h, .cancel_abandoned = true})};
+  office o{parent_and_child({.timeout = 1h})};
   auto expected = run_status::cancelled;
   SUBCASE("with its parent") {
     o.start("parent");
@@ -91,6 +92,7 @@ TEST_CASE("a call can cancel the run that it has started") {
   }
   SUBCASE("at its timeout") {
     o.start("parent");
+    o.cluster.run_until_idle();
     o.cluster.skip(61min);
   }
   SUBCASE("but not one that a client has started") {
@@ -123,12 +125,13 @@ TEST_CASE("braces after a call's input are a timeout unless they name options") 
     if (begin.number < 0)
       return flow.receive<Say>().text;
     const Begin child{"child", -1};
-    flow.call<script>("script", child, {1s});
-    flow.call_all<script>("script", {child}, {1s});
-    flow.call<script>("script", child, quorate::call_options{.timeout = 1s});
-    flow.call_all<script>("script", {}, std::nullopt);
+    flow.call<script>("script", child, {1s}).ignore();
+    flow.call_all<script>("script", {child}, {1s}).front().ignore();
+    flow.call<script>("script", child, quorate::call_options{.timeout = 1s}).ignore();
+    static_cast<void>(flow.call_all<script>("script", {}, std::nullopt));
     return *flow.call<script>("script", child, {});
   }};
+  o.start("child", -1);
   o.start("parent");
   o.cluster.run_for(10s);
   REQUIRE(o.cluster.call(o.runs, Say{"child", "done"}));
@@ -141,7 +144,7 @@ TEST_CASE("an interrupted step tells which of its items have succeeded") {
       return flow.receive<Say>().text;
     std::string seen = std::to_string(flow.interrupted_results<std::string>().size());
     try {
-      flow.call_all<script>("script", {{"a", -1}, {"b", -1}, {"c", -1}});
+      static_cast<void>(flow.call_all<script>("script", {{"a", -1}, {"b", -1}, {"c", -1}}));
     } catch (const quorate::cancelled&) {
       flow.sleep(1s);
       for (const auto& result : flow.interrupted_results<std::string>())
@@ -165,12 +168,12 @@ TEST_CASE("a run that has stopped at its limit undoes its work when it is cancel
     std::int64_t paid = 0;
     try {
       for (;; ++paid)
-        flow.ask_all<accounts>("bank", credits);
+        static_cast<void>(flow.ask_all<accounts>("bank", credits));
     } catch (const quorate::cancelled&) {
       // The interrupted step has counted too.
-      flow.ask<accounts>("bank", Add{"ada", -500});
+      flow.ask<accounts>("bank", Add{"ada", -500}).value();
       for (paid += begin.number; paid > 1; --paid)
-        flow.ask_all<accounts>("bank", debits);
+        static_cast<void>(flow.ask_all<accounts>("bank", debits));
       throw;
     }
   }};

@@ -43,12 +43,9 @@ struct clerks {
   void on(const quorate::undelivered<Add>& back, quorate::state& state) const { note(state, back.reason); }
   void on(const quorate::undelivered<Get>& back, quorate::state& state) const { note(state, back.reason); }
   void on(const quorate::undelivered<Who>& back, quorate::state& state) const { note(state, back.reason); }
-  void on(const quorate::undelivered<Halve>& back, quorate::state& state) const {
-    note(state, back.rejected() ? "rejected" : "bug");
-  }
-  void on(const quorate::undelivered<Inflate>& back, quorate::state& state) const {
-    note(state, back.rejected() ? "rejected" : "bug");
-  }
+  void on(const quorate::undelivered<Halve>&, quorate::state& state) const { note(state, "rejected"); }
+  void on(const quorate::handler_failed<Halve>&, quorate::state& state) const { note(state, "bug"); }
+  void on(const quorate::undelivered<Inflate>&, quorate::state& state) const { note(state, "rejected"); }
   [[nodiscard]] std::string on(const Notes&, const quorate::state& state) const {
     return state.entity().value<std::string>("notes").get_or();
   }
@@ -99,11 +96,14 @@ TEST_CASE("each question gets one reply or failure, in order, while nodes crash 
   }
 }
 
-TEST_CASE("a response above the limit fails the question, and undoes its writes") {
+TEST_CASE("a response above the limit undoes the question's writes, and is no refusal") {
   counter_hall hall;
   hall.visit("inflate");
   hall.visit("get");
-  CHECK(hall.notes() == "bug;got 0;");
+  CHECK(hall.notes() == "got 0;");
+  const auto dead = hall.cluster.dead_letters();
+  REQUIRE(dead.size() == 1);
+  CHECK(dead[0].message_name == quorate::message_name<Inflate>());
 }
 
 TEST_CASE("the caller is the client, the timer or the sending entity") {

@@ -147,7 +147,7 @@ TEST_CASE("a trace ends at its limit of depth") {
 
 TEST_CASE("a trace reaches a worker through questions, timers and calls, and a retry may have another") {
   office o{[](const Begin& begin, quorate::flow& flow) {
-    flow.ask<accounts>("bank", Add{"ada", 1});
+    flow.ask<accounts>("bank", Add{"ada", 1}).value();
     flow.sleep(1s);
     if (begin.number == 0)
       return *flow.call<script>("script", Begin{begin.run + "'s child", 1});

@@ -102,12 +102,17 @@ TEST_CASE("the manual's schedule starts a run at six") {
   actors.push_back(quorate::make_schedule<script>("plans", "script", make_input));
   quorate::test_cluster cluster{{}, actors};
   const auto plans = cluster.workflow<quorate::workflow_schedule>("plans");
-  REQUIRE(cluster.call(plans, quorate::schedule_rule{.name = "daily", .cron = "0 6 * * *"}));
+  REQUIRE(cluster.call(plans, quorate::schedule_rule{.name = "daily",
+                                                     .cron = "0 6 * * *",
+                                                     .overlap = "queue",
+                                                     .missed = "all",
+                                                     .time_zone = "Europe/Berlin"}));
+  cluster.run_for(5s);
   cluster.skip(24h);
   cluster.run_for(10s);
   const auto runs = cluster.list_runs<script>("script").value().runs;
   REQUIRE(runs.size() == 1);
-  CHECK(runs[0].key.ends_with("T06:00:00Z"));
+  CHECK(runs[0].key.ends_with("T05:00:00Z"));
 }
 
 }  // namespace workflows_test

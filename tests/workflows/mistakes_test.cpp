@@ -16,17 +16,17 @@ script::function paying(std::int64_t amount, bool requires_same_messages = false
     if (requires_same_messages)
       flow.require_same_messages();
     if (begin.run == "ask")
-      flow.ask_all<accounts>("bank", std::vector<Add>{{"ada", 1}, {"bob", amount}});
+      static_cast<void>(flow.ask_all<accounts>("bank", std::vector<Add>{{"ada", 1}, {"bob", amount}}));
     else if (begin.run == "send")
       flow.send<accounts>("bank", Add{"ada", amount});
     else if (begin.run == "publish")
       flow.publish(Square{amount});
     else if (begin.run == "open task")
-      flow.perform(Square{amount});
+      flow.perform(Square{amount}).value();
     else if (begin.run == "timed-out task")
-      flow.perform(Square{amount}, {.timeout = 1ms});
+      flow.perform(Square{amount}, {.timeout = 1ms}).ignore();
     else
-      flow.ask<accounts>("bank", Add{"ada", 1});
+      flow.ask<accounts>("bank", Add{"ada", 1}).value();
     return flow.receive<Say>().text;
   };
 }
@@ -106,7 +106,7 @@ TEST_CASE("a release may repair the question at which a run has stopped") {
   const auto halving = [](const std::string& account) {
     return [=](const Begin&, quorate::flow& flow) {
       flow.require_same_messages();
-      flow.ask<accounts>("bank", Halve{account});
+      flow.ask<accounts>("bank", Halve{account}).value();
       return flow.receive<Say>().text;
     };
   };
@@ -155,7 +155,7 @@ TEST_CASE("an exception in a noexcept function or a destructor stops only its ru
     flow.receive<Nudge>();
     flow.send<accounts>("bank", Add{"ada", 1});
     if (begin.run == "rejected")
-      flow.ask<accounts>("bank", Add{"bob", -1});
+      flow.ask<accounts>("bank", Add{"bob", -1}).ignore();
     return "done";
   });
   for (const auto& key : faulty) {

@@ -13,7 +13,7 @@ namespace {
 using quorate::run_status;
 
 std::string pay_and_wait(const Begin&, quorate::flow& flow) {
-  flow.ask<accounts>("bank", Add{"ada", 1});
+  flow.ask<accounts>("bank", Add{"ada", 1}).value();
   return flow.receive<Say>().text;
 }
 
@@ -26,12 +26,12 @@ std::string sleep_first(const Begin& begin, quorate::flow& flow) {
 
 TEST_CASE("a cancellation waits for an open question, and interrupts one step") {
   office o{[](const Begin& begin, quorate::flow& flow) -> std::string {
-    flow.ask<accounts>("bank", Add{"ada", 5});
+    flow.ask<accounts>("bank", Add{"ada", 5}).value();
     try {
       flow.sleep(1h);
     } catch (const quorate::cancelled& why) {
       flow.sleep(1s);
-      flow.ask<accounts>("bank", Add{"ada", -5});
+      flow.ask<accounts>("bank", Add{"ada", -5}).value();
       if (begin.number == 0)
         throw;
       return why.reason;
@@ -154,9 +154,9 @@ TEST_CASE("a function that catches the interruption cannot go on") {
   o.start("for ever");
   for (const auto* key : {"thrice", "for ever"})
     REQUIRE(o.cluster.call(o.runs, Nudge{key}));
-  CHECK(o.result("thrice") == "1");
-  CHECK(contains(o.show("for ever").reason, "catch (...)"));
-  CHECK(o.add("ada", 0) == 1);
+  for (const auto* key : {"thrice", "for ever"})
+    CHECK(contains(o.show(key).reason, "catch (...)"));
+  CHECK(o.add("ada", 0) == 0);
 }
 
 TEST_CASE("a run stops at its limit of steps, and can be terminated") {
@@ -181,7 +181,7 @@ TEST_CASE("after its retention a key starts again, and the old run's task cannot
   o.start("a", 2);
   REQUIRE(o.cluster.call(o.runs, quorate::terminate_run{"a"}));
   o.cluster.skip(59min);
-  CHECK(o.cluster.call(o.runs, Begin{"a", 3}) == false);
+  CHECK(o.cluster.call(o.runs, Begin{"a", 2}) == false);
   o.cluster.skip(2min);
   CHECK(o.cluster.list_runs<script>("script")->runs.empty());
   o.start("a", 3);

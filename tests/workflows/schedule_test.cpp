@@ -22,14 +22,18 @@ std::string next_times(std::string_view cron) {
 
 /// The argument of a schedule is the number of seconds for which its runs sleep.
 struct planner {
-  static std::vector<quorate::replicated_actor> actors() {
+  static std::vector<quorate::replicated_actor> actors(const std::string& target = "script") {
     auto all = release([](const Begin& begin, quorate::flow& flow) {
       if (begin.number < 0)
         throw quorate::rejection{"not today"};
       flow.sleep(std::chrono::seconds{begin.number});
       return std::string{};
     });
-    all.push_back(quorate::make_schedule<script>("plans", "script", [](const quorate::scheduled_run& due) {
+    all.push_back(
+        quorate::make_workflow<script>("successor", {[](const Begin&, quorate::flow&) { return ""; }}));
+    all.push_back(quorate::make_schedule<script>("plans", target, [](const quorate::scheduled_run& due) {
+      if (due.argument == "same key")
+        return Begin{"once"};
       return Begin{due.key, std::stoll(due.argument)};
     }));
     return all;
@@ -116,9 +120,10 @@ TEST_CASE("a schedule follows its rule for overlaps") {
                                                     {"allow", "0 10 20 30 40 50 "}};
   for (const auto& [overlap, runs] : expected) {
     planner p;
-    p.begin({.name = "p", .every_ms = 10'000, .overlap = overlap, .argument = "23"});
+    p.begin({.name = "p", .every_ms = 10'000, .overlap = overlap, .missed = "latest", .argument = "23"});
     p.cluster.run_for(52s);
     CHECK_MESSAGE(p.runs() == runs, overlap);
+    CHECK(p.status().overlapped == (overlap == "skip" ? 2U : 0U));
   }
 }
 
@@ -135,6 +140,7 @@ TEST_CASE("a schedule follows its rule for missed times") {
     p.cluster.skip(3h + 10min);
     p.cluster.run_for(10s);
     CHECK_MESSAGE(p.runs() == runs, missed);
+    CHECK(p.status().missed == 4 - static_cast<std::uint64_t>(std::ranges::count(runs, ' ')));
   }
 }
 
@@ -159,14 +165,15 @@ TEST_CASE("a rule that is read, edited and sent back keeps the queue, and does n
 
 TEST_CASE("a schedule shows why its last run was refused") {
   planner p;
-  p.begin({.name = "p", .every_ms = 10'000, .argument = "-1"});
+  p.begin({.name = "p", .every_ms = 10'000, .overlap = "skip", .missed = "latest", .argument = "-1"});
   CHECK(p.status().last_failure.ends_with("Z: not today"));
   CHECK(contains(p.cluster.call(p.plans, quorate::show_run{"p"})->status_text, "not today"));
 }
 
 TEST_CASE("a schedule is changed, paused and cancelled, and refuses a wrong rule") {
   planner p;
-  quorate::schedule_rule rule{.name = "p", .every_ms = 10'000, .argument = "5"};
+  quorate::schedule_rule rule{
+      .name = "p", .every_ms = 10'000, .overlap = "skip", .missed = "latest", .argument = "5"};
   p.begin(rule);
   CHECK(p.status().running.starts_with("p@"));
   const auto change = [&] { return p.cluster.call(p.plans, quorate::change_schedule{rule}); };
@@ -176,21 +183,86 @@ TEST_CASE("a schedule is changed, paused and cancelled, and refuses a wrong rule
   rule.overlap = "never";
   CHECK(contains(quorate::error_message(change().error()), "overlap"));
   CHECK(p.status().rule.paused);
-  rule = {.name = "p", .every_ms = 10'000, .argument = "0"};
+  rule = {.name = "p", .every_ms = 10'000, .overlap = "skip", .missed = "latest", .argument = "0"};
   CHECK(change()->next_ms > 0);
   p.cluster.run_for(10s);
   REQUIRE(p.cluster.call(p.plans, quorate::cancel_run{"p"}));
   p.cluster.run_for(30s);
   CHECK(p.runs() == "0 50 ");
-  for (const auto& wrong : {quorate::schedule_rule{"p"},
-                            {"p", "@daily", 1'000},
-                            {"p", "", 999},
-                            {"", "@daily"},
-                            {"p", "x"},
+  for (const auto& wrong : {quorate::schedule_rule{"p", "", 0, "skip", "skip"},
+                            {"p", "@daily", 1'000, "skip", "skip"},
+                            {"p", "", 999, "skip", "skip"},
+                            {"", "@daily", 0, "skip", "skip"},
+                            {"p", "x", 0, "skip", "skip"},
                             {"p", "@daily", 0, "skip", "all"},
-                            {.name = "p", .cron = "@daily", .after_ms = 1'799'150'400}})
+                            {"p", "@daily", 0, "skip"},
+                            {"p", "@daily", 0, "", "skip"},
+                            {"p", "@daily", 0, "skip", "skip", false, "", 1'799'150'400},
+                            {"p", "@daily", 0, "skip", "skip", false, "", 0, "", "Europe/Atlantis"}})
     CHECK(p.cluster.call(p.plans, wrong).error() == quorate::request_error::rejected);
   CHECK(p.cluster.call(p.plans, rule) == true);
+}
+
+TEST_CASE("a schedule goes on after times that start no run, and counts them") {
+  for (const std::string overlap : {"queue", "allow"})
+    for (const std::string argument : {"no number", "same key"}) {
+      CAPTURE(overlap);
+      CAPTURE(argument);
+      planner p;
+      p.begin({.name = "p", .every_ms = 10'000, .overlap = overlap, .missed = "all", .argument = argument});
+      p.cluster.run_for(20s);
+      CHECK(p.status().failed == (argument == "same key" ? 2U : 3U));
+      CHECK(p.status().last_failure.starts_with("p@"));
+      CHECK(p.cluster.call(p.plans, quorate::show_run{"p"})->status == quorate::run_status::running);
+    }
+}
+
+TEST_CASE("a schedule keeps its start date through a pause") {
+  planner p;
+  const auto start_ms = (p.cluster.now() + 1h).time_since_epoch().count();
+  quorate::schedule_rule rule{.name = "p",
+                              .every_ms = 10'000,
+                              .overlap = "queue",
+                              .missed = "all",
+                              .argument = "0",
+                              .after_ms = start_ms};
+  REQUIRE(p.cluster.call(p.plans, rule));
+  rule.after_ms = 0;
+  for (const auto is_paused : {true, false}) {
+    rule.paused = is_paused;
+    REQUIRE(p.cluster.call(p.plans, quorate::change_schedule{rule}));
+  }
+  CHECK(p.status().rule.after_ms == start_ms);
+  CHECK(p.status().next_ms > start_ms);
+}
+
+TEST_CASE("a schedule gets another target while its last run is open, and a missing one is refused") {
+  planner p;
+  p.begin({.name = "p", .every_ms = 10'000, .overlap = "queue", .missed = "all", .argument = "60"});
+  p.cluster.roll_out(planner::actors("successor"));
+  p.cluster.run_for(70s);
+  CHECK(p.runs() == "0 ");
+  CHECK(p.cluster.list_runs<script>("successor").value().runs.size() >= 7);
+  CHECK(p.status().failed == 0);
+  CHECK_THROWS_WITH_AS(quorate::test_cluster({}, planner::actors("sucessor")), doctest::Contains("sucessor"),
+                       std::invalid_argument);
+}
+
+TEST_CASE("a local time that the clocks skip or repeat starts one run") {
+  planner p;
+  REQUIRE(p.cluster.call(p.plans, quorate::schedule_rule{.name = "p",
+                                                         .cron = "30 2 27,31 mar,oct *",
+                                                         .overlap = "queue",
+                                                         .missed = "all",
+                                                         .argument = "0",
+                                                         .time_zone = "Europe/Berlin"}));
+  p.cluster.run_for(5s);
+  p.cluster.skip(std::chrono::days{360});
+  p.cluster.run_for(10s);
+  std::string keys;
+  for (const auto& run : p.cluster.list_runs<script>("script").value().runs)
+    keys += run.key.substr(7, 11) + ' ';
+  CHECK(keys == "03-27T01:30 03-31T01:00 10-27T00:30 10-31T01:30 ");
 }
 
 TEST_CASE("the text of a time, which is part of stored keys, does not change") {

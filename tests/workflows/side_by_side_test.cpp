@@ -153,29 +153,6 @@ TEST_CASE("a run's cancellation interrupts a wait, unless that is for a question
   CHECK(o.result("a") == "ok interrupted 16");
 }
 
-TEST_CASE("steps that are open at a run's end or restart are abandoned") {
-  for (const auto restarts : {false, true}) {
-    office o{[restarts](const Begin& begin, quorate::flow& flow) {
-      if (begin.number < 0)
-        return flow.receive<Say>().text;
-      flow.start_perform<std::int64_t>(Square{});
-      flow.start_call<script>("script", Begin{"bound", -1}, {.cancel_abandoned = true});
-      flow.start_call<script>("script", Begin{"free", -1});
-      if (restarts)
-        flow.restart_with(Begin{begin.run, -1});
-      return std::string{};
-    }};
-    o.start("a");
-    auto has_begun = false;
-    serve_squares(o,
-                  [&](const Square&, const quorate::event_info&) { return std::int64_t{has_begun = true}; });
-    o.cluster.run_for(5s);
-    CHECK(!has_begun);
-    CHECK(o.show("bound").status == run_status::cancelled);
-    CHECK(o.show("free").status == run_status::running);
-  }
-}
-
 TEST_CASE("a started step times out, and a started task is repeated while the run waits elsewhere") {
   office o{[](const Begin&, quorate::flow& flow) {
     const auto repeated = flow.start_perform<std::int64_t>(Square{1}, {.pause = 10ms});
@@ -197,7 +174,7 @@ TEST_CASE("a mistake with started steps stops the run, and says why") {
     return [is_changed](const Begin& begin, quorate::flow& flow) {
       flow.sleep(1ms);
       if (begin.number == 0)
-        flow.wait(quorate::started_step<void>{});
+        flow.wait(quorate::started_step<void>{}).value();
       if (begin.number == 1)
         return std::to_string(flow.wait_first(std::vector<quorate::awaitable>{}));
       while (begin.number == 2)

@@ -28,7 +28,7 @@ TEST_CASE("a start is idempotent, and a rejection before the first wait refuses 
   CHECK(o.result("a").starts_with("not_found"));
   CHECK(!o.cluster.call(o.runs, Nudge{"a"}));
   o.start("a", 5);
-  CHECK(o.cluster.call(o.runs, Begin{"a", 0}) == false);
+  CHECK(o.cluster.call(o.runs, Begin{"a", 5}) == false);
   CHECK(o.result("a", 1s).starts_with("wait_timeout"));
   REQUIRE(o.cluster.call(o.runs, Nudge{"a"}));
   CHECK(o.result("a") == "run_failed: not enough");
@@ -80,7 +80,7 @@ TEST_CASE("time and random numbers are the same in each replay") {
   office o{[](const Begin&, quorate::flow& flow) {
     const auto began = flow.now();
     const auto drawn = static_cast<std::int64_t>(flow.random().below(1'000'000));
-    flow.ask<accounts>("bank", Add{"ada", drawn});
+    flow.ask<accounts>("bank", Add{"ada", drawn}).value();
     flow.sleep(1h);
     const auto left = *flow.ask<accounts>("bank", Add{"ada", -drawn});
     flow.sleep_until(began + 3h);
@@ -120,7 +120,7 @@ TEST_CASE("a question that has timed out cannot answer a later step") {
     return std::string{first.timed_out() ? "late " : "early "} + std::to_string(*second);
   }};
   o.start("a");
-  CHECK(o.result("a") == "late 11");
+  CHECK(o.result("a") == "late 10");
 }
 
 TEST_CASE("a task is repeated under one ID, and fails its step after the last attempt") {
@@ -178,6 +178,8 @@ TEST_CASE("a result of the wrong type is a failure of the task") {
 
 TEST_CASE("a run calls others, also those that have ended or fail") {
   office o{[](const Begin& begin, quorate::flow& flow) -> std::string {
+    if (begin.run == "selfish")
+      return *flow.call<script>("script", begin);
     if (begin.run != "parent") {
       flow.sleep(1s);
       if (begin.number < 0)
@@ -185,26 +187,28 @@ TEST_CASE("a run calls others, also those that have ended or fail") {
       return text_of(flow.caller());
     }
     std::string all;
-    for (const auto& result :
-         flow.call_all<script>("script", {{"old", 1}, {"new", 1}, {"bad", -1}, {"parent"}}))
+    for (const auto& result : flow.call_all<script>("script", {{"old", 1}, {"new", 1}, {"bad", -1}},
+                                                    quorate::call_options{.join_existing = true}))
       all += (result ? *result : result.reason()) + ";";
     return all;
   }};
   o.start("old");
   CHECK(o.result("old") == "0  -");
   o.start("parent");
-  CHECK(o.result("parent") ==
-        "0  -;4 script parent;negative;A run cannot call its own key, because it would wait for itself.;");
+  CHECK(o.result("parent") == "0  -;4 script parent;negative;");
   CHECK(o.show("parent").steps.at(0).text ==
-        R"(call "script" workflows_test::Begin (4 times) for "old", "new", "bad", "parent")");
+        R"(call "script" workflows_test::Begin (3 times) for "old", "new", "bad")");
+  o.start("selfish");
+  CHECK(contains(o.show("selfish").reason, "A run cannot call its own key"));
 }
 
 TEST_CASE("a run that calls again after a timeout takes one of the called run's 100 places") {
   office o{[](const Begin& begin, quorate::flow& flow) -> std::string {
     if (begin.run == "child")
       return flow.receive<Say>().text;
+    const quorate::call_options hasty{.timeout = 0ms, .cancel_abandoned = false};
     for (auto i = 0; i < begin.number; ++i)
-      if (const auto early = flow.call<script>("script", Begin{"child"}, 0ms); !early.timed_out())
+      if (const auto early = flow.call<script>("script", Begin{"child"}, hasty); !early.timed_out())
         return early.reason();
     flow.set_status("patient");
     const auto result = flow.call<script>("script", Begin{"child"});
@@ -218,7 +222,7 @@ TEST_CASE("a run that calls again after a timeout takes one of the called run's 
     o.start(std::to_string(i));
   o.cluster.run_until_idle();
   o.start("too many");
-  CHECK(o.result("too many") == "100 other runs wait for this run already.");
+  CHECK(contains(o.show("too many").reason, "100 other runs wait for this run already."));
 
   // Its reply finds a caller that has ended.
   REQUIRE(o.cluster.call(o.runs, quorate::terminate_run{"1"}));

@@ -19,7 +19,7 @@ TEST_CASE("below feature level 9, a run takes no started step, heartbeat timeout
                        if (begin.number == 1)
                          flow.start_sleep(1h);
                        if (begin.number == 2)
-                         flow.perform(Square{}, {.heartbeat_timeout = 1s});
+                         flow.perform(Square{}, {.heartbeat_timeout = 1s}).value();
                        return flow.receive<Say>().text;
                      },
                      level};
@@ -66,7 +66,7 @@ TEST_CASE("ended steps keep the digest of their messages from feature level 9 on
     lone_shard shard{empty,
                      [](const Begin&, quorate::flow& flow) {
                        flow.publish(Square{1});
-                       flow.perform<std::int64_t>(Square{2});
+                       flow.perform<std::int64_t>(Square{2}).value();
                        return flow.receive<Say>().text;
                      },
                      level};

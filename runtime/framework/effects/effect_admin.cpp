@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/framework/effects/effect_admin.hpp"
 
+#include "runtime/framework/effects/erasure_table.hpp"
 #include "runtime/framework/effects/event_retention.hpp"
 #include "runtime/framework/effects/event_table.hpp"
 #include "runtime/framework/effects/shard_lineage.hpp"
@@ -107,6 +108,7 @@ effect_wire::Repaired repair_letters(machine_state& rows, effect_tables& tables,
   if (from >= result.before())
     return result;
   std::vector<std::tuple<std::uint64_t, std::size_t, effect_wire::Letter>> chosen;  // number, bytes
+  const erasure_marks marks{rows, tables.head()};
   const auto next =
       scan_page(rows, table.prefix, ordered_key(from),
                 std::min<std::uint64_t>(limits::inspected_rows_max, result.before() - from),
@@ -114,7 +116,8 @@ effect_wire::Repaired repair_letters(machine_state& rows, effect_tables& tables,
                   const auto number = effect_rows::number_in(key);
                   auto letter = effect_rows::parse<effect_wire::Letter>(row);
                   if (number < result.before() && is_selected(repair.of(), letter.to()) &&
-                      !is_foreign_letter(tables.head(), repair.of().table(), number, letter.to()))
+                      !is_foreign_letter(tables.head(), repair.of().table(), number, letter.to()) &&
+                      (repair.action() != Repair::RETRY || !marks.hides_dead_letter(number, letter)))
                     chosen.emplace_back(number, row.size(), std::move(letter));
                   return row.size();
                 });
@@ -182,6 +185,7 @@ bool repair_one(machine_state& rows, effect_tables& tables, const Repair& repair
 effect_wire::Listing list_effects(const store_view& rows, const effect_wire::Inspection& wanted) {
   const auto head = read_effects_head(rows);
   const auto& of = wanted.of();
+  const erasure_marks marks{rows, head};
   effect_wire::Listing page;
   const auto scan = [&](const std::string& prefix, const std::string& lowest, auto visit) {
     const auto limit = std::clamp<std::size_t>(wanted.limit(), 1, limits::inspected_rows_max);
@@ -192,7 +196,8 @@ effect_wire::Listing list_effects(const store_view& rows, const effect_wire::Ins
     auto letter = effect_rows::parse<effect_wire::Letter>(row);
     if (of.table() == Selection::DEAD_LETTERS)
       letter.set_number(effect_rows::number_in(key));
-    if (is_selected(of, letter.to()) && !is_foreign_letter(head, of.table(), letter.number(), letter.to()))
+    if (is_selected(of, letter.to()) && !is_foreign_letter(head, of.table(), letter.number(), letter.to()) &&
+        (of.table() != Selection::DEAD_LETTERS || !marks.hides_dead_letter(letter.number(), letter)))
       *page.add_letters() = std::move(letter);
     return row.size();
   };

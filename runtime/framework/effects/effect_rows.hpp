@@ -74,7 +74,7 @@ inline constexpr std::string_view last_event_query = "\200e";
   return address.actor() + "/" + address.key();
 }
 
-/// These keys lie between the enabled features, which start with a zero byte, and the actors' rows.
+/// These keys and those of schema_rows.hpp lie between the enabled features, which start with a zero byte, and the actors' rows.
 namespace effect_rows {
 
 inline constexpr std::string_view head = "\1h";   ///< a Head
@@ -98,9 +98,16 @@ inline constexpr std::string_view prepared = "\1r";
 inline constexpr std::string_view has_schema_level = "\1l";
 /// + an actor's name: a Move; and then + "/" + number: a Letter that waits for its end
 inline constexpr std::string_view move = "\1v";
+inline constexpr std::string_view secret = "\1a";
+inline constexpr std::string_view time_zone = "\1g";  ///< + name: a TimeZone
+/// An Erasures. It exists from a group's first mark on.
+inline constexpr std::string_view erasures = "\1x";
+inline constexpr std::string_view erasure_mark = "\1j";  ///< + "ACTOR/KEY": an ErasureMark
+/// Changes whenever readers must no longer get events that they could have got before.
+inline constexpr std::string_view hidden_version = "\1b";
 /// Never stored. A view for queries returns its node's estimate of the time under this key.
 inline constexpr std::string_view query_time = "\1q";
-/// The same for the name of the query's authenticated sender.
+/// The same for the query's authenticated sender: 'a' for an administrator or else 'u', and the name.
 inline constexpr std::string_view query_caller = "\1u";
 
 [[nodiscard]] inline std::string key(std::string_view table, std::uint64_t number) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/framework/effects/effect_tables.hpp"
 
+#include "runtime/framework/effects/erasure_table.hpp"
 #include "runtime/framework/effects/shard_lineage.hpp"
 #include "runtime/framework/replicated/ordered_keys.hpp"
 #include "runtime/state/store_keys.hpp"
@@ -43,6 +44,7 @@ effect_wire::Head read_effects_head(const store_view& rows) {
 effect_wire::DeadLetters read_dead_letters(const store_view& rows) {
   constexpr std::size_t bytes_max = std::size_t{1} << 20;
   const auto head = read_effects_head(rows);
+  const erasure_marks marks{rows, head};
   effect_wire::DeadLetters found;
   std::size_t bytes = 0;
   for (auto end = head.dead_next(); end > head.dead_first() && bytes < bytes_max;) {
@@ -52,7 +54,8 @@ effect_wire::DeadLetters read_dead_letters(const store_view& rows) {
     end = effect_rows::number_in(row->first.substr(effect_rows::dead.size()));
     bytes += row->second.size();
     auto letter = effect_rows::parse<effect_wire::Letter>(row->second);
-    if (!is_foreign_letter(head, effect_wire::Selection::DEAD_LETTERS, end, letter.to()))
+    if (!is_foreign_letter(head, effect_wire::Selection::DEAD_LETTERS, end, letter.to()) &&
+        !marks.hides_dead_letter(end, letter))
       *found.add_letters() = std::move(letter);
   }
   std::reverse(found.mutable_letters()->pointer_begin(), found.mutable_letters()->pointer_end());

@@ -6,6 +6,7 @@
 #include "actors/machine_extensions.hpp"
 #include "runtime/framework/effects/effect_tables.hpp"
 #include "runtime/framework/effects/service_rows.hpp"
+#include "runtime/framework/effects/time_zones.hpp"
 #include "runtime/framework/effects/workflow_requests.hpp"
 #include "runtime/framework/replicated/actor_features.hpp"
 #include "runtime/shards/keyspace_messages.hpp"
@@ -18,6 +19,9 @@ namespace {
 /// After a Tick that ran nothing: its proposer's estimate was a little behind, or this replica is.
 constexpr duration tick_pause = std::chrono::milliseconds{5};
 constexpr duration tick_pause_after_error = std::chrono::milliseconds{200};
+constexpr duration sweep_pause = std::chrono::milliseconds{50};
+constexpr duration sweep_check_pause = std::chrono::milliseconds{500};
+constexpr duration zone_check_pause = std::chrono::hours{1};
 
 bool is_extension_letter(const effect_wire::Letter& letter) {
   return letter.type() == workflow_messages::wake && is_extension(letter.body());
@@ -78,6 +82,8 @@ effects_driver::output effects_driver::step(const store_view& state, std::span<c
                                             duration patience, time_point now) {
   const actor_service_rows rows{state};
   head_ = read_effects_head(rows);
+  has_secret_ = head_.has_secret();
+  has_erasures_ = head_.has_erasures();
   output out;
   if (head_.paused()) {
     stop();
@@ -111,6 +117,33 @@ std::optional<payload> effects_driver::record_schema(const store_view& state, du
 event_trimmer::output effects_driver::trim_events(store& state, std::span<const member> members,
                                                   time_point now) {
   return trimmer_.step(actor_service_rows{state}, disk_backed::of(state), clock_.guess(members), now);
+}
+
+erasure_duty effects_driver::sweep_erasures(const store_view& state,
+                                            const effect_wire::ResponseErasure& responses,
+                                            std::span<const member> members, time_point now) {
+  if (!has_erasures_ || now < sweep_at_)
+    return {.watches = has_erasures_};
+  auto duty = next_erasure_duty(actor_service_rows{state}, responses, clock_.guess(members));
+  sweep_at_ = now + (duty.sweep || duty.erases_responses ? sweep_pause : sweep_check_pause);
+  return duty;
+}
+
+std::vector<payload> effects_driver::offer_time_zones(const store_view& state,
+                                                      std::span<const member> members, time_point now) {
+  if (head_.time_zones().empty() || (now < zones_at_ && head_.time_zones_size() == zones_offered_))
+    return {};
+  std::vector<payload> commands;
+  for (const auto& name : head_.time_zones())
+    if (auto own = read_local_time_zone(name, clock_.guess(members));
+        own && replaces_time_zone(*own, stored_time_zone(actor_service_rows{state}, name))) {
+      effect_wire::Request request;
+      *request.mutable_time_zone() = std::move(*own);
+      commands.push_back(encode_effects_request(request));
+    }
+  zones_offered_ = head_.time_zones_size();
+  zones_at_ = now + (commands.empty() ? zone_check_pause : patience_min);
+  return commands;
 }
 
 void effects_driver::stop() {

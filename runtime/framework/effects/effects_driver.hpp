@@ -5,6 +5,7 @@
 #include "actors/program_features.hpp"
 #include "runtime/framework/effects/courier.hpp"
 #include "runtime/framework/effects/duty_turn.hpp"
+#include "runtime/framework/effects/erasure_sweep.hpp"
 #include "runtime/framework/effects/event_retention.hpp"
 #include "runtime/framework/effects/majority_clock.hpp"
 #include "runtime/shards/shard_map.hpp"
@@ -69,6 +70,16 @@ public:
   /// The time until the earliest timer of the last `step` is due, at most a day.
   [[nodiscard]] std::optional<duration> until_next_timer(std::span<const member> members);
 
+  /// False until `step` has seen that the group has its secret.
+  [[nodiscard]] bool has_secret() const { return has_secret_; }
+  /// Frequent calls of these two are cheap.
+  [[nodiscard]] erasure_duty sweep_erasures(const store_view& state,
+                                            const effect_wire::ResponseErasure& responses,
+                                            std::span<const member> members, time_point now);
+  /// Returns the commands with those of this node's time zones that the group lacks, or has from an earlier database.
+  [[nodiscard]] std::vector<payload> offer_time_zones(const store_view& state,
+                                                      std::span<const member> members, time_point now);
+
 private:
   token send(const shard_selector& to, effect_wire::Request request, output& out);
   void run_timers(std::span<const member> members, duration patience, time_point now, output& out);
@@ -92,6 +103,11 @@ private:
   courier courier_{setup_.own_shard.keyspace};
   event_trimmer trimmer_;
   time_point record_at_{};
+  bool has_secret_ = false;
+  bool has_erasures_ = false;
+  time_point sweep_at_ = time_point::min();
+  time_point zones_at_ = time_point::min();
+  int zones_offered_ = 0;
 };
 
 }  // namespace quorate

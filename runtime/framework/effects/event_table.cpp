@@ -2,6 +2,9 @@
 #include "runtime/framework/effects/event_table.hpp"
 
 #include "actors/wording.hpp"
+#include "runtime/access/workflow_message_names.hpp"
+#include "runtime/framework/effects/erasure_table.hpp"
+#include "runtime/framework/effects/service_rows.hpp"
 #include "runtime/framework/effects/shard_lineage.hpp"
 #include "runtime/framework/replicated/event_types.hpp"
 #include "runtime/framework/schema/stored_type.hpp"
@@ -90,11 +93,16 @@ void count_erased_event(effect_wire::Head& head, std::string_view key, std::stri
   head.set_event_bytes(head.event_bytes() - row.size());
 }
 
-std::string encode_stream_position(std::uint64_t after, std::uint32_t shard) {
+std::string encode_stream_position(std::uint64_t after, std::uint32_t shard, std::uint64_t wait) {
   effect_wire::StreamPosition position;
+  position.set_wait(wait);
   position.set_after(after);
   position.set_shard(shard);
   return position.SerializeAsString();
+}
+
+bool ends_wait(const effect_wire::Event& event, std::uint64_t wait) {
+  return wait == 0 || event.wait() == wait || event.type() == workflow_messages::ended;
 }
 
 bool event_table::make_room() {
@@ -182,11 +190,13 @@ void event_table::backfill(effect_wire::Consumer& consumer, const effect_wire::R
   std::size_t examined = 0;
   std::size_t bytes = 0;
   auto reached = todo.last();
+  const erasure_marks marks{rows_, head_};
   rows_.scan(effect_rows::key(effect_rows::event, todo.after() + 1),
              effect_rows::key(effect_rows::event, todo.last() + 1),
              [&](std::string_view, std::string_view row) {
                const auto event = effect_rows::parse<effect_wire::Event>(row);
-               if (std::ranges::contains(todo.types(), event.type()) && !is_foreign_event(head_, event))
+               if (std::ranges::contains(todo.types(), event.type()) && !is_foreign_event(head_, event) &&
+                   marks.visibility_of(event) != effect_wire::Event::ERASED)
                  if (auto letter = as_dead_letter(event, consumer, request)) {
                    bytes += row.size();
                    missed.push_back(std::move(*letter));
@@ -286,7 +296,8 @@ status event_table::update_jobs(effect_wire::Consumer& consumer, const effect_wi
     const auto row = rows_.get(effect_rows::key(effect_rows::event, request.done()));
     const auto event = effect_rows::parse<effect_wire::Event>(row.value_or(""));
     // A worker that took the event before a split reports it to each of the new shards.
-    if (!row || !is_foreign_event(head_, event)) {
+    const auto is_erased = erasure_marks{rows_, head_}.visibility_of(event) == effect_wire::Event::ERASED;
+    if (!row || (!is_foreign_event(head_, event) && !is_erased)) {
       auto letter = row ? as_dead_letter(event, consumer, request) : std::nullopt;
       if (!letter)
         return failure{errc::precondition_failed, "The consumer has no event at the position " +
@@ -467,18 +478,38 @@ effect_wire::Event place_of_event(const effect_wire::Event& event) {
   return place;
 }
 
-std::optional<std::string> expand_split_event(std::string_view prefix, std::string_view row,
+effect_wire::Event without_content(const effect_wire::Event& event) {
+  auto place = place_of_event(event);
+  place.set_time_ms(event.time_ms());  // for the retention
+  return place;
+}
+
+void replace_event(machine_state& rows, effect_wire::Head& head, const effect_wire::Event& event,
+                   std::size_t earlier_bytes) {
+  auto row = event.SerializeAsString();
+  ENSURE(head.event_bytes() >= earlier_bytes, "there is an event that the head does not count");
+  head.set_event_bytes(head.event_bytes() - earlier_bytes + row.size());
+  rows.put(effect_rows::key(effect_rows::event, event.position()), std::move(row));
+}
+
+std::optional<std::string> expand_actor_event(std::string_view prefix, std::string_view row,
                                               const store_view& state, const event_filter&) {
   prefix.remove_suffix(effect_rows::event.size());
-  const auto head = effect_rows::parse<effect_wire::Head>(
-      state.get(std::string{prefix}.append(effect_rows::head)).value_or(""));
-  if (!head.has_lineage())
-    return std::nullopt;
+  const prefixed_rows rows{state, std::string{prefix}};
+  const auto head = read_effects_head(rows);
   auto event = effect_rows::parse<effect_wire::Event>(row);
-  if (is_foreign_event(head, event))
+  const erasure_marks marks{rows, head};
+  event.set_visibility(marks.visibility_of(event));
+  if (is_foreign_event(head, event) ||
+      (event.visibility() == effect_wire::Event::ERASED && !marks.consumer_of(event)))
     return place_of_event(event).SerializeAsString();
-  *event.mutable_origin() = origin_of_event(head, first_position_of(event));
+  if (head.has_lineage())
+    *event.mutable_origin() = origin_of_event(head, first_position_of(event));
   return event.SerializeAsString();
+}
+
+bool is_task_event(const effect_wire::Event& event) {
+  return event.has_task() || event.retried().has_ask();
 }
 
 std::string event_id(std::string_view keyspace, std::uint32_t shard, const effect_wire::Event& event) {
@@ -491,9 +522,10 @@ std::string event_id(std::string_view keyspace, std::uint32_t shard, const effec
 
 std::string redact_actor_event(std::string_view row, std::span<const access_need> readable) {
   const auto event = effect_rows::parse<effect_wire::Event>(row);
-  // An event without a key needs the right to read all of its actor's keys.
-  const auto from = qualified_key(event.from());
-  const auto to = event.from().has_key() ? from + '\0' : store_keys::end_of(from);
+  const auto is_for_key =
+      event.from().has_key() && !is_task_event(event) && event.visibility() == effect_wire::Event::OPEN;
+  const auto from = is_for_key ? qualified_key(event.from()) : event.from().actor() + '/';
+  const auto to = is_for_key ? from + '\0' : store_keys::end_of(from);
   if (std::ranges::any_of(readable, [&](const access_need& range) {
         return range.from <= from && (range.to.empty() || to <= range.to);
       }))

@@ -27,7 +27,10 @@ struct event_retention {
 /// Updates the head for the erasure of the oldest event, whose row this is.
 void count_erased_event(effect_wire::Head& head, std::string_view key, std::string_view row);
 /// Returns a StreamPosition.
-[[nodiscard]] std::string encode_stream_position(std::uint64_t after, std::uint32_t shard);
+[[nodiscard]] std::string encode_stream_position(std::uint64_t after, std::uint32_t shard,
+                                                 std::uint64_t wait);
+/// Whether an event of the command's key can end this wait; see StreamPosition.
+[[nodiscard]] bool ends_wait(const effect_wire::Event& event, std::uint64_t wait);
 
 /// Invariants: positions and epochs ascend, and are not reused after a restore while the clocks are right. No event above a
 /// cursor is erased. A cursor moves only forward, and only with its current holder and epoch or by `skip`. A worker that
@@ -100,15 +103,25 @@ private:
 /// Returns an event that has only the place of this one in the stream.
 [[nodiscard]] effect_wire::Event place_of_event(const effect_wire::Event& event);
 
-/// The event_expander of a split keyspace. It adds the origin to the shard's own events, and reduces the others to their place.
-[[nodiscard]] std::optional<std::string> expand_split_event(std::string_view prefix, std::string_view row,
+/// The same for storing it.
+[[nodiscard]] effect_wire::Event without_content(const effect_wire::Event& event);
+/// Overwrites the stored event at its position. The caller saves `head`.
+void replace_event(machine_state& rows, effect_wire::Head& head, const effect_wire::Event& event,
+                   std::size_t earlier_bytes);
+
+/// The event_expander of a group that was split or has erasures. It adds the origin and the visibility, and reduces the events of
+/// other shards and the erased ones that no consumer needs to their place.
+[[nodiscard]] std::optional<std::string> expand_actor_event(std::string_view prefix, std::string_view row,
                                                             const store_view& state, const event_filter&);
+
+[[nodiscard]] bool is_task_event(const effect_wire::Event& event);
 
 /// Returns the ID of an event from the stream of `shard`, unless it is a task. Retries and splits do not change it.
 [[nodiscard]] std::string event_id(std::string_view keyspace, std::uint32_t shard,
                                    const effect_wire::Event& event);
 
-/// Returns the stored event if its key is readable, and otherwise only its place in the stream.
+/// Returns the stored event if its key is readable, and otherwise only its place in the stream. A task, and an event without a
+/// key or that is not OPEN, needs all keys of its actor.
 [[nodiscard]] std::string redact_actor_event(std::string_view row, std::span<const access_need> readable);
 
 }  // namespace quorate

@@ -44,8 +44,9 @@ std::shared_ptr<const store_view> with_query_time(std::shared_ptr<const store_vi
 }
 
 std::shared_ptr<const store_view> with_query_caller(std::shared_ptr<const store_view> state,
-                                                    std::string name) {
-  return std::make_shared<view_with_row>(std::move(state), effect_rows::query_caller, std::move(name));
+                                                    const std::string& name, bool is_admin) {
+  return std::make_shared<view_with_row>(std::move(state), effect_rows::query_caller,
+                                         (is_admin ? 'a' : 'u') + name);
 }
 
 bool awaits_version(std::string_view command, const store_view& state, std::uint32_t level) {

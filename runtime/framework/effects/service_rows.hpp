@@ -11,31 +11,40 @@ namespace quorate {
   return std::string{store_keys::machine}.append(1, static_cast<char>(actor_service)).append(row);
 }
 
-/// The rows of the actors' service in a replica's store.
-class actor_service_rows final : public store_view {
+/// The rows of a view whose keys have this prefix, without it.
+class prefixed_rows : public store_view {
 public:
-  explicit actor_service_rows(const store_view& whole) : whole_(whole) {}
+  prefixed_rows(const store_view& whole, std::string prefix) : whole_(whole), prefix_(std::move(prefix)) {}
 
   [[nodiscard]] std::optional<std::string> get(std::string_view key) const override {
-    return whole_.get(key_in_store(key));
+    return whole_.get(full(key));
   }
   void scan(std::string_view from, std::string_view to,
             const std::function<bool(std::string_view, std::string_view)>& pair) const override {
-    const auto prefix = key_in_store({});
-    whole_.scan(
-        key_in_store(from), to.empty() ? store_keys::end_of(prefix) : key_in_store(to),
-        [&](std::string_view key, std::string_view value) { return pair(key.substr(prefix.size()), value); });
+    whole_.scan(full(from), to.empty() && !prefix_.empty() ? store_keys::end_of(prefix_) : full(to),
+                [&](std::string_view key, std::string_view value) {
+                  return pair(key.substr(prefix_.size()), value);
+                });
   }
   [[nodiscard]] std::optional<std::pair<std::string, std::string>>
   last(std::string_view from, std::string_view upto) const override {
-    auto found = whole_.last(key_in_store(from), key_in_store(upto));
+    auto found = whole_.last(full(from), full(upto));
     if (found)
-      found->first.erase(0, key_in_store({}).size());
+      found->first.erase(0, prefix_.size());
     return found;
   }
 
 private:
+  [[nodiscard]] std::string full(std::string_view key) const { return std::string{prefix_}.append(key); }
+
   const store_view& whole_;
+  std::string prefix_;
+};
+
+/// The rows of the actors' service in a replica's store.
+class actor_service_rows final : public prefixed_rows {
+public:
+  explicit actor_service_rows(const store_view& whole) : prefixed_rows(whole, key_in_store({})) {}
 };
 
 /// Among a Deliver's required versions, this name stands for the feature level. No actor has it, so releases that do not
@@ -51,6 +60,6 @@ inline constexpr std::string_view required_level_name = "/level";
                                                                 std::uint64_t time_ms);
 /// The same with `name` under effect_rows::query_caller.
 [[nodiscard]] std::shared_ptr<const store_view> with_query_caller(std::shared_ptr<const store_view> state,
-                                                                  std::string name);
+                                                                  const std::string& name, bool is_admin);
 
 }  // namespace quorate

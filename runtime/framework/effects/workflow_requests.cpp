@@ -5,10 +5,22 @@
 #include "runtime/framework/effects/merged_pages.hpp"
 
 #include <algorithm>
-#include <array>
-#include <charconv>
+#include <format>
 
 namespace quorate {
+
+namespace {
+
+template <class Query>
+std::optional<Query> parsed_query(const actor_envelope& envelope, std::string_view name) {
+  Query query;
+  return envelope.message_name == name &&
+                 query.ParseFromArray(envelope.message.data(), static_cast<int>(envelope.message.size()))
+             ? std::optional{std::move(query)}
+             : std::nullopt;
+}
+
+}  // namespace
 
 std::vector<detail::collection_split> workflow_split_rules() {
   using split = detail::collection_split;
@@ -46,22 +58,25 @@ std::vector<access_need> further_workflow_needs(const actor_envelope& command) {
           {access_verb::write, 0, actor + '/', actor + '0'}};
 }
 
-bool asks_for_run_details(const actor_envelope& query) {
-  workflow_wire::Show show;
-  return query.message_name == workflow_messages::show &&
-         show.ParseFromArray(query.message.data(), static_cast<int>(query.message.size())) &&
-         show.with_details();
+bool asks_for_more_than_status(const actor_envelope& query) {
+  const auto show = parsed_query<workflow_wire::Show>(query, workflow_messages::show);
+  return show && (show->with_details() || show->with_steps() || show->has_task());
 }
 
-std::optional<std::vector<access_need>> workflow_list_needs(const actor_envelope& query) {
-  workflow_wire::List list;
-  if (query.message_name != workflow_messages::list || query.key ||
-      !list.ParseFromArray(query.message.data(), static_cast<int>(query.message.size())) ||
-      list.ranges().empty())
-    return std::nullopt;
+bool lists_steps(const workflow_wire::List& list) {
+  return list.ranges().empty() || list.with_steps() || list.check() || list.task_waited_ms() != 0;
+}
+
+std::optional<std::vector<access_need>> workflow_query_needs(const actor_envelope& query) {
   const std::string actor{query.actor};
+  const std::vector<access_need> all_keys{{access_verb::read, 0, actor + '/', actor + '0'}};
+  if (const auto show = parsed_query<workflow_wire::Show>(query, workflow_messages::show))
+    return show->with_details() ? std::nullopt : std::optional{all_keys};
+  const auto list = parsed_query<workflow_wire::List>(query, workflow_messages::list);
+  if (!list || query.key || lists_steps(*list))
+    return std::nullopt;
   std::vector<access_need> needs;
-  for (const auto& range : list.ranges())
+  for (const auto& range : list->ranges())
     needs.push_back({access_verb::read, 0, actor + '/' + range.from(),
                      range.to().empty() ? actor + '0' : actor + '/' + range.to()});
   return needs;
@@ -109,10 +124,9 @@ std::optional<effect_wire::Event> parse_task_token(std::string_view workflow, st
 }
 
 std::string task_id(const effect_wire::Ticket& ticket) {
-  std::array<char, 16> digits{};
-  auto* const end = std::to_chars(digits.data(), digits.data() + digits.size(), ticket.run(), 16).ptr;
-  return "task-" + std::string{digits.data(), end} + '-' + std::to_string(ticket.step()) + '-' +
-         std::to_string(ticket.item());
+  const auto id = std::format("task-{:x}-{}-{}", ticket.run(), ticket.step(), ticket.item());
+  // After a restore, the run may send another task at this position.
+  return ticket.first_digest() == 0 ? id : std::format("{}-{:x}", id, ticket.first_digest());
 }
 
 std::optional<workflow_wire::Listing> merge_listings(std::span<const std::string_view> pages,

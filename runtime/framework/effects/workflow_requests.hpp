@@ -19,6 +19,11 @@ inline constexpr std::uint32_t run_control_level = 9;
 /// The feature level from which a run keeps a signal's idempotency key after its response.
 inline constexpr std::uint32_t lasting_signal_keys_level = 10;
 
+/// The feature level from which a run drops no work; see Run.is_strict.
+inline constexpr std::uint32_t strict_runs_level = 10;
+
+/// The value of an entity that holds its Run.
+inline constexpr std::string_view run_value = "run";
 /// The only maps of a workflow that belong to no entity. Their keys are those of runs.
 inline constexpr std::string_view stopped_runs_map = "stopped runs";
 inline constexpr std::string_view task_runs_map = "runs with tasks";
@@ -58,10 +63,12 @@ inline constexpr std::uint64_t kept_responses_max = 1'000;  ///< of `run_bytes_m
 
 /// Returns the rights that a command needs besides `write` for its key.
 [[nodiscard]] std::vector<access_need> further_workflow_needs(const actor_envelope& command);
-/// Whether a query is a Show that needs `admin`.
-[[nodiscard]] bool asks_for_run_details(const actor_envelope& query);
-/// Returns the rights for a List of some ranges. Nothing for any other query.
-[[nodiscard]] std::optional<std::vector<access_need>> workflow_list_needs(const actor_envelope& query);
+/// Whether a query is a Show for which `read` for its key is not enough.
+[[nodiscard]] bool asks_for_more_than_status(const actor_envelope& query);
+/// Whether the reports of this list have their open steps.
+[[nodiscard]] bool lists_steps(const workflow_wire::List& list);
+/// Returns the rights that allow a Show without `admin`, or a List without `read` for all keys. Nothing if there are none.
+[[nodiscard]] std::optional<std::vector<access_need>> workflow_query_needs(const actor_envelope& query);
 
 [[nodiscard]] inline bool has_ended(const workflow_wire::Run& run) {
   return run.status() != workflow_wire::RUNNING && run.status() != workflow_wire::STOPPED;

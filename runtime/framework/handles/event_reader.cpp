@@ -182,7 +182,9 @@ private:
   [[nodiscard]] bool wants(const effect_wire::Event& event) const {
     const auto& from = event.from();
     const auto is_retry = event.has_retried() && event.retried().job().consumer() == setup_.consumer;
-    return from.actor() == setup_.actor &&
+    const auto hidden = setup_.entity ? effect_wire::Event::CLEARED : effect_wire::Event::ERASED;
+    return from.actor() == setup_.actor && (is_consumer() || event.visibility() < hidden) &&
+           ends_wait(event, setup_.wait) &&
            std::ranges::count(setup_.types, is_retry ? event.retried().type() : event.type()) > 0 &&
            (!setup_.entity ||
             (from.has_key() == setup_.entity->has_key() && from.key() == setup_.entity->key()));

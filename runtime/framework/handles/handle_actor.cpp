@@ -49,6 +49,8 @@ private:
     const handle_operation* operation = nullptr;
     std::size_t bytes = 0;
     payload awaiting = {};  ///< the command, if its sender waits for an event
+    request_pipeline::sender_id sender = 0;
+    bool is_reduced = false;
   };
   struct arrival {
     request_pipeline::ticket id;
@@ -103,15 +105,11 @@ private:
     }
     const auto slot = free_.back();
     free_.pop_back();
-    open_[slot.value] = {make_response_promise(), request, &*operation, bytes};
+    open_[slot.value] = {make_response_promise(), request, &*operation, bytes, {}, sender};
     if (has_options && request.type_at(1) == setup_.wait_type)
       open_[slot.value].awaiting = encoded.body;
     open_bytes_ += bytes;
-    // Requests that are already in the mailbox join the same flush, and so the same batch.
-    if (!std::exchange(flush_scheduled_, true)) {
-      deadline_ = current_time() + setup_.timeout;
-      send(this, caf::tick_atom_v);
-    }
+    schedule_flush();
     if (setup_.calls_pool) {
       auto& call = pool_calls_.emplace_back();
       call.body = std::move(encoded.body);
@@ -120,10 +118,25 @@ private:
       call.is_idempotent = operation->is_idempotent;
       call.stop = setup_.stop;
     } else {
-      pipeline_.add(sender, {slot, encoded.is_query, std::move(encoded.key), std::move(encoded.body),
-                             deadline_, std::move(encoded.idempotency), encoded.linearizable});
+      enqueue_request(slot, std::move(encoded));
     }
     return caf::delegated<caf::message>{};
+  }
+
+  /// Requests that are already in the mailbox join the same flush, and so the same batch.
+  void schedule_flush() {
+    if (std::exchange(flush_scheduled_, true))
+      return;
+    deadline_ = current_time() + setup_.timeout;
+    send(this, caf::tick_atom_v);
+  }
+
+  void enqueue_request(token slot, actor_request encoded) {
+    if (setup_.wrap_command && !encoded.is_query)
+      encoded.body = setup_.wrap_command(encoded.body);
+    pipeline_.add(open_[slot.value].sender,
+                  {slot, encoded.is_query, std::move(encoded.key), std::move(encoded.body), deadline_,
+                   std::move(encoded.idempotency), encoded.linearizable});
   }
 
   [[nodiscard]] std::function<void(const backend::response&)> callback_for(request_pipeline::ticket ticket) {
@@ -193,6 +206,12 @@ private:
   }
 
   void respond(const request_pipeline::result& result) {
+    if (auto& open = open_[result.id.value]; result.response.code == errc::forbidden &&
+                                             open.operation->encode_reduced &&
+                                             !std::exchange(open.is_reduced, true)) {
+      schedule_flush();
+      return enqueue_request(result.id, open.operation->encode_reduced(open.request));
+    }
     auto done = std::exchange(open_[result.id.value], {});
     free_.push_back(result.id);
     open_bytes_ -= done.bytes;

@@ -27,6 +27,7 @@ struct handle_setup {
   caf::type_id_t wait_type = caf::invalid_type_id;
   caf::actor (*spawn_wait)(const completed_request&, const actor_envelope&,
                            const std::string& keyspace) = nullptr;
+  std::function<payload(const payload&)> wrap_command = {};  ///< may be null
   bool calls_pool = false;    ///< the backend keeps such calls in order, so they skip the pipeline
   std::stop_token stop = {};  ///< cancels such calls
 };

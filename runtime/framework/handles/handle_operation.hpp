@@ -37,6 +37,8 @@ struct handle_operation {
   bool is_idempotent = false;  ///< of a pool's call
   /// If set, it replaces `decode`: the actor that it returns gets a tick_atom, and responds to the request.
   std::function<caf::actor(const completed_request&, const std::string& keyspace)> delegate = {};
+  /// If set, a query that is forbidden is sent once more in this form, which asks for less.
+  std::function<actor_request(const caf::message&)> encode_reduced = {};
 };
 
 /// Returns the text that an error carries as its first element, or else CAF's description of it.

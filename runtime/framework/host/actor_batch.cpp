@@ -6,14 +6,18 @@
 #include "actors/storage_failure.hpp"
 #include "actors/wording.hpp"
 #include "runtime/framework/effects/effect_admin.hpp"
+#include "runtime/framework/effects/erasure_sweep.hpp"
 #include "runtime/framework/effects/event_table.hpp"
+#include "runtime/framework/effects/group_secret.hpp"
 #include "runtime/framework/effects/shard_lineage.hpp"
 #include "runtime/framework/effects/singleton_leases.hpp"
+#include "runtime/framework/effects/time_zones.hpp"
 #include "runtime/framework/effects/workflow_requests.hpp"
 #include "runtime/framework/host/actor_move.hpp"
 #include "runtime/framework/host/actor_placement.hpp"
 #include "runtime/framework/host/actor_split.hpp"
 #include "runtime/framework/host/entity_admin.hpp"
+#include "runtime/framework/host/key_erasure.hpp"
 #include "runtime/framework/host/program_schema.hpp"
 #include "runtime/framework/replicated/actor_features.hpp"
 #include "runtime/framework/replicated/handler_level.hpp"
@@ -40,7 +44,10 @@ machine_answer call_handler(const message_handler& handler, const handler_call& 
     if (auto response = handler.run(call))
       return {errc::ok, std::move(*response)};
   } catch (const rejection& e) {
-    return {errc::precondition_failed,
+    const auto is_letter = call.writable != nullptr && call.fault == nullptr;
+    const auto is_bug =
+        is_letter && level_of(call) >= schema_level && dynamic_cast<const detail::misuse*>(&e) != nullptr;
+    return {is_bug ? errc::invalid_command : errc::precondition_failed,
             std::string{std::string_view{e.what()}.substr(0, rejection_bytes_max)}};
   } catch (const effect_refused& e) {
     return {e.code, e.what()};
@@ -82,6 +89,12 @@ command_view lone_command_for(const command_effects::cause& why, const command_v
   alone.kind = command_kind::node;
   alone.body = body;
   return alone;
+}
+
+/// Whether the letter's sender learns that its handler has failed in another way than by a `rejection`.
+bool returns_failure(const effect_wire::Letter& letter, std::uint32_t level) {
+  return letter.has_sender() &&
+         (level < schema_level || letter.returns_failure() || letter.ask().has_ticket());
 }
 
 /// Returns the response to a worker that may mean another shard by this one's number.
@@ -131,13 +144,17 @@ machine_answer actor_batch::execute(const command_view& command) {
     return {errc::invalid_command,
             "The actor " + quoted(envelope->actor) + " is no workflow, so it has no runs to start or await."};
   const auto last_event = envelope->awaits_event ? read_effects_head(state_).event_last() : 0;
-  auto answer =
-      invoke(type, *envelope,
-             {command.time_ms, identity_of(index_.value, command.id.session.value, command.id.number.value),
-              true, command.who, nullptr, &*envelope},
-             false, &command);
+  const auto identity = identity_of(index_.value, command.id.session.value, command.id.number.value);
+  // All events of a run follow from its start.
+  const auto is_start = type.handler != nullptr && type.handler->starts_run;
+  const auto wait = envelope->awaits_event && !is_start && state_.level() >= schema_level
+                        ? at_.mixed_with(identity, command.time_ms + 2)
+                        : 0;
+  auto answer = invoke(type, *envelope,
+                       {command.time_ms, identity, true, command.who, nullptr, &*envelope, wait, index_},
+                       false, &command);
   if (envelope->awaits_event && answer.code == errc::ok)
-    answer.body = encode_stream_position(last_event, at_.shard);
+    answer.body = encode_stream_position(last_event, at_.shard, wait);
   return answer;
 }
 
@@ -330,6 +347,10 @@ machine_answer actor_batch::execute_request(const command_view& command) {
     static_cast<void>(run_letter(request.probe(), command.time_ms));
   else if (request.has_ack())
     acknowledge(request);
+  else if (request.has_secret() && state_.level() >= schema_level)
+    keep_group_secret(state_, request.secret());
+  else if (request.has_time_zone() && state_.level() >= schema_level)
+    keep_time_zone(state_, request.time_zone());
   else if (schema_wire::Schema offered; request.has_schema() && state_.level() >= schema_level)
     return {offered.ParseFromString(request.schema()) && is_well_formed(offered) &&
                     record_schema(state_, offered)
@@ -470,7 +491,7 @@ machine_answer actor_batch::consume(const effect_wire::Request::Consume& request
     *failed.mutable_to() = letter.to();
     failed.mutable_to()->set_keyspace(at_.keyspace);
     failed.set_returned(true);
-    set_answer(failed, letter.ask().ticket(), effect_wire::Outcome::FAILED, letter.reason());
+    set_answer(failed, letter.ask().ticket(), make_outcome(effect_wire::Outcome::FAILED, letter.reason()));
     post_letter(tables, at_, std::move(failed), index_.value);
   }
   tables.save();
@@ -498,7 +519,14 @@ machine_answer actor_batch::change_actor(const effect_wire::Repair& request, std
     return move_actor(request, state_, time_ms, index_.value);
   if (action == Repair::OPEN && !is_in_group_0)
     return open_moved_actor(request, state_, at_);
+  if (action == Repair::ERASE_KEYS)
+    return erase_keys(request, state_, at_, time_ms, index_);
   effect_wire::Repaired result;
+  if (action == Repair::SWEEP || action == Repair::PURGE) {
+    result.set_purge(continue_erasures(request, state_, time_ms, index_));
+    result.set_is_known(true);
+    return {errc::ok, result.SerializeAsString()};
+  }
   if (schema_wire::Schema given; action == Repair::REPLACE_SCHEMA && is_in_group_0 &&
                                  given.ParseFromString(request.row()) && is_well_formed(given))
     result.set_count(replace_schema(state_, given));
@@ -533,6 +561,13 @@ machine_answer actor_batch::try_letter(const effect_wire::Letter& letter, const 
     forward_letter(letter, state_, why.time_ms, why.identity);
     return {};
   }
+  if (letter.ask().reports_late() && type.handler != nullptr && type.handler->is_query) {
+    auto harmless = letter;
+    harmless.mutable_ask()->clear_reports_late();
+    auto same = why;
+    same.letter = &harmless;
+    return try_letter(harmless, same);
+  }
   try {
     auto answer = invoke(type, envelope, why, letter.has_timer() || letter.returned(), nullptr);
     if (answer.code == errc::invalid_command)
@@ -560,7 +595,7 @@ void actor_batch::note_failure(const effect_wire::Letter& letter, std::string_vi
     failures_.insert(
         (letter.has_timer() ? "a timer with the message " : "the message ") + quoted(letter.type()) +
         " for the actor " + quoted(letter.to().actor()) + " failed, and " +
-        (letter.has_sender() ? "returns to its sender: " : "is now a dead letter: ") +
+        (returns_failure(letter, state_.level()) ? "returns to its sender: " : "is now a dead letter: ") +
         printable(why.substr(0, rejection_bytes_max / 2)) + " (" +
         describe_entity(letter.to().actor(),
                         letter.to().has_key() ? std::optional<std::string_view>{letter.to().key()}
@@ -573,7 +608,10 @@ bool actor_batch::run_letter(const effect_wire::Letter& letter, std::uint64_t ti
   const auto identity = identity_of(index_.value, letter.source(), letter.number());
   lap_timer handler_time{meters_.clock};
   awaits_split_ = false;
-  auto answer = try_letter(letter, {time_ms, identity, false, {}, &letter});
+  const auto is_late = letter.ask().deadline_ms() != 0 && letter.ask().deadline_ms() <= time_ms;
+  auto answer =
+      is_late ? machine_answer{errc::overloaded, {}}
+              : try_letter(letter, {time_ms, identity, false, {}, &letter, nullptr, letter.wait(), index_});
   work_.has_used_allowance = !pace_.add(letter, handler_time.lap());
   if (awaits_split_) {
     failures_.insert(
@@ -589,9 +627,10 @@ bool actor_batch::run_letter(const effect_wire::Letter& letter, std::uint64_t ti
   }
   effect_tables tables{state_};
   tables.advance_time(time_ms);
-  if (letter.has_sender()) {
-    const auto kind = answer.code == errc::precondition_failed ? effect_wire::Outcome::REJECTED
+  const auto kind = is_late                                    ? effect_wire::Outcome::TIMED_OUT
+                    : answer.code == errc::precondition_failed ? effect_wire::Outcome::REJECTED
                                                                : effect_wire::Outcome::FAILED;
+  if (kind == effect_wire::Outcome::FAILED ? returns_failure(letter, state_.level()) : letter.has_sender()) {
     post_letter(tables, at_, letter_with_outcome(letter, at_, state_.level(), kind, answer.body), identity);
   } else {
     auto failed = letter;

@@ -2,6 +2,8 @@
 #include "runtime/framework/host/actor_host.hpp"
 
 #include "actors/bytes.hpp"
+#include "actors/execution_scope.hpp"
+#include "actors/storage_failure.hpp"
 #include "actors/wording.hpp"
 #include "runtime/framework/effects/effect_admin.hpp"
 #include "runtime/framework/effects/event_table.hpp"
@@ -43,6 +45,20 @@ machine_answer run_metered_query(const message_handler& handler, const handler_c
     auto answer = run_handler(handler, call);
     meter.count_response(answer.code, timer.lap());
     return answer;
+  } catch (const storage_failure&) {
+    throw;
+  } catch (const invariant_broken&) {
+    throw;
+  } catch (const std::exception& e) {
+    meter.count_exception(timer.lap());
+    // Only an administrator gets the text.
+    if (!call.rows.get(effect_rows::query_caller).value_or("").starts_with('u'))
+      throw;
+    execution_scope::leave_handler();
+    const auto reference = std::to_string(effects_of(call).now_ms());
+    effects_of(call).log(call, "the query " + quoted(handler.name) + " has failed, with the reference " +
+                                   reference + ": " + e.what());
+    return {errc::invalid_command, failure_texts::hidden(reference)};
   } catch (...) {
     meter.count_exception(timer.lap());
     throw;
@@ -181,7 +197,8 @@ std::optional<std::vector<access_need>> actor_host::revised_needs_in_state(const
 std::vector<event_rows> actor_host::events() const {
   if (actors_->empty())
     return {};
-  return {{0, std::string{effect_rows::event}, &expand_split_event, std::string{effect_rows::pruning}}};
+  return {{0, std::string{effect_rows::event}, &expand_actor_event, std::string{effect_rows::pruning},
+           nullptr, std::string{effect_rows::hidden_version}}};
 }
 
 partial_access::event_redactor actor_host::redactor_of(service_id) const {
@@ -277,6 +294,15 @@ bool actor_host::frees_space(const command_view& command) const {
   }
 }
 
+status actor_host::check_on_arrival(const command_view& command) const {
+  const auto envelope = checks_arrivals_ ? parse_envelope(command.body) : std::nullopt;
+  const auto* handler = envelope ? find_handler(*envelope) : nullptr;
+  auto fault = handler != nullptr && handler->check_on_arrival != nullptr
+                   ? handler->check_on_arrival(envelope->message)
+                   : std::nullopt;
+  return fault ? status{failure{errc::precondition_failed, std::move(*fault)}} : status{};
+}
+
 std::vector<access_need> actor_host::needs(const command_view& command) const {
   // It needs `admin` too. This puts the key into the audit log of a correction that is sent as bytes.
   if (const auto correction = correction_in(command.body))
@@ -306,7 +332,7 @@ std::vector<access_need> actor_host::needs_to_ask(std::string_view request) cons
     return {access_need::key(access_verb::read, request.substr(last_event_query.size()))};
   if (request == lease_request_tag)
     return {{access_verb::observe}};
-  if (const auto envelope = parse_envelope(request); envelope && asks_for_run_details(*envelope))
+  if (const auto envelope = parse_envelope(request); envelope && asks_for_more_than_status(*envelope))
     return {{access_verb::admin}};
   return actor_needs(access_verb::read, request);
 }
@@ -314,9 +340,9 @@ std::vector<access_need> actor_host::needs_to_ask(std::string_view request) cons
 std::optional<std::vector<access_need>> actor_host::alternative_needs_to_ask(std::string_view request,
                                                                              const principal_view&,
                                                                              const store_view&) const {
-  // Not in `needs_to_ask`, where a range of one key would confine the list to that key's shard.
+  // Not in `needs_to_ask`, whose ranges must lie in the request's shard.
   const auto envelope = parse_envelope(request);
-  return envelope ? workflow_list_needs(*envelope) : entity_list_needs(request);
+  return envelope ? workflow_query_needs(*envelope) : entity_list_needs(request);
 }
 
 feature_set actor_host::features() const {

@@ -11,6 +11,7 @@
 #include "runtime/framework/replicated/actor_definition.hpp"
 #include "runtime/framework/replicated/actor_request.hpp"
 
+#include <algorithm>
 #include <memory>
 #include <span>
 #include <vector>
@@ -57,6 +58,7 @@ public:
              std::vector<machine_answer>& answers) override;
   [[nodiscard]] machine_answer query(std::string_view request, const store_view& view) const override;
   [[nodiscard]] bool frees_space(const command_view& command) const override;
+  [[nodiscard]] status check_on_arrival(const command_view& command) const override;
   [[nodiscard]] std::vector<access_need> needs(const command_view& command) const override;
   [[nodiscard]] std::vector<access_need> needs_to_ask(std::string_view request) const override;
 
@@ -105,6 +107,8 @@ private:
   [[nodiscard]] const message_handler* find_handler(const actor_envelope& envelope) const;
 
   actor_list actors_;
+  bool checks_arrivals_ =
+      std::ranges::any_of(*actors_, [](const auto& actor) { return actor.scheduled.has_value(); });
   std::shared_ptr<actor_meters> meters_;
   std::shared_ptr<const program_schema> schema_;
   std::string keyspace_;

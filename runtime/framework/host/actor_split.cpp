@@ -190,16 +190,10 @@ void flag_enabled_actors(machine_state& rows, bool actor_features::enabled::*fla
   }
 }
 
-void prune_event_row(machine_state& rows, effect_wire::Head& head, std::string key, std::string_view row) {
+void prune_event_row(machine_state& rows, effect_wire::Head& head, std::string_view row) {
   const auto event = effect_rows::parse<effect_wire::Event>(row);
-  if (!event.has_from() || !is_foreign_event(head, event))
-    return;
-  auto place = place_of_event(event);
-  place.set_time_ms(event.time_ms());  // for the retention
-  auto smaller = place.SerializeAsString();
-  ENSURE(head.event_bytes() >= row.size(), "there is an event that the head does not count");
-  head.set_event_bytes(head.event_bytes() - row.size() + smaller.size());
-  rows.put(std::move(key), std::move(smaller));
+  if (event.has_from() && is_foreign_event(head, event))
+    replace_event(rows, head, without_content(event), row.size());
 }
 
 void prune_effect_row(machine_state& rows, effect_tables& tables, const group_location& at,
@@ -208,7 +202,7 @@ void prune_effect_row(machine_state& rows, effect_tables& tables, const group_lo
   const auto table = std::string_view{key}.substr(0, effect_rows::timer.size());
   const auto rest = std::string_view{key}.substr(table.size());
   if (table == effect_rows::event) {
-    prune_event_row(rows, tables.head(), key, row);
+    prune_event_row(rows, tables.head(), row);
   } else if (table == effect_rows::fence) {
     // Every shard keeps a fence without a key, because a stale singleton may address any of them.
     const auto owner = rest.substr(rest.find('/') + 1);

@@ -5,12 +5,15 @@
 #include "actors/limits.hpp"
 #include "actors/utf8_prefix.hpp"
 #include "actors/wording.hpp"
+#include "runtime/framework/effects/erasure_table.hpp"
 #include "runtime/framework/effects/event_table.hpp"
+#include "runtime/framework/effects/group_secret.hpp"
 #include "runtime/framework/effects/singleton_leases.hpp"
 #include "runtime/framework/effects/workflow_requests.hpp"
 #include "runtime/framework/replicated/actor_features.hpp"
 #include "runtime/framework/replicated/pool_interface.hpp"
 #include "runtime/framework/replicated/trace_link.hpp"
+#include "runtime/framework/schema/stored_type.hpp"
 #include "runtime/shards/shard_scope.hpp"
 
 namespace quorate {
@@ -40,6 +43,7 @@ effect_wire::Letter letter_back(const effect_wire::Letter& question, const group
   auto back = question;
   back.clear_sender();
   back.clear_ask();
+  back.clear_returns_failure();
   *back.mutable_to() = question.sender();
   if (question.within_keyspace())
     back.mutable_to()->set_keyspace(at.keyspace);
@@ -74,12 +78,18 @@ void post_letter(effect_tables& tables, const group_location& from, effect_wire:
   tables.post(std::move(letter), is_local);
 }
 
+effect_wire::Outcome make_outcome(effect_wire::Outcome::Kind kind, std::string_view body) {
+  effect_wire::Outcome outcome;
+  outcome.set_kind(kind);
+  outcome.set_body(std::string{body});
+  return outcome;
+}
+
 void set_answer(effect_wire::Letter& letter, const effect_wire::Ticket& ticket,
-                effect_wire::Outcome::Kind kind, std::string_view body) {
+                effect_wire::Outcome outcome) {
   effect_wire::Answer answer;
   *answer.mutable_ticket() = ticket;
-  answer.mutable_outcome()->set_kind(kind);
-  answer.mutable_outcome()->set_body(std::string{body});
+  *answer.mutable_outcome() = std::move(outcome);
   letter.set_type(std::string{workflow_messages::answer});
   letter.set_body(answer.SerializeAsString());
 }
@@ -89,9 +99,13 @@ effect_wire::Letter letter_with_outcome(const effect_wire::Letter& question, con
                                         std::string_view body) {
   auto back = letter_back(question, at, level);
   if (question.ask().has_ticket()) {
-    set_answer(back, question.ask().ticket(), kind, body);
+    auto outcome = make_outcome(kind, body);
+    outcome.set_has_effect(kind == effect_wire::Outcome::OK && question.ask().reports_late());
+    set_answer(back, question.ask().ticket(), std::move(outcome));
   } else {
+    const auto is_bug = kind == effect_wire::Outcome::FAILED && question.returns_failure();
     back.set_type(kind == effect_wire::Outcome::OK ? reply_name(question.type())
+                  : is_bug                         ? handler_failed_name(question.type())
                                                    : undelivered_name(question.type()));
     back.set_body(encode_returned({body, question.body()}));
   }
@@ -152,6 +166,7 @@ effect_tables& command_effects::tables() {
     throw effect_refused{errc::overloaded, "The command has no time and was not executed; send it again."};
   tables_.emplace(rows_).advance_time(cause_.time_ms);
   tables_->head().set_keyspace(at_.keyspace);
+  events_before_ = tables_->head().event_last();
   return *tables_;
 }
 
@@ -161,7 +176,13 @@ std::int64_t command_effects::now_ms() {
 
 prng& command_effects::random() {
   require_level();
-  return random_ ? *random_ : random_.emplace(at_.mixed_with(cause_.identity, cause_.time_ms));
+  if (random_)
+    return *random_;
+  if (rows_.level() < schema_level || !tables().head().has_secret())
+    return random_.emplace(seed());
+  std::string purpose = "message";
+  put_little(purpose, seed());
+  return random_.emplace(secret_generator(rows_, purpose));
 }
 
 effect_wire::Address command_effects::address_of(const handler_call& call) const {
@@ -176,36 +197,38 @@ effect_wire::Address command_effects::address_of(const handler_call& call) const
 void command_effects::count_effect(std::size_t bytes) {
   bytes_ += bytes;
   if (++count_ > limits::handler_effects_max || bytes_ > limits::handler_effect_bytes_max)
-    throw rejection{
+    throw detail::misuse{
         "A handler may have 1,000 timers, messages and events, of 1 MiB in all; leave the rest to a timer."};
 }
 
 effect_wire::Letter command_effects::make_letter(effect_wire::Address to, outgoing_message message) {
   // Its target would never take it, and later letters would wait behind it.
   if (actor_features::version_for_actors(rows_, to.actor(), message.type) == 0)
-    throw rejection{
+    throw detail::misuse{
         "The actor " + quoted(to.actor()) + " has no command " + quoted(message.type) +
         " in this cluster. Check the actor's name, and that every member's program lists the message in "
         "replicate<...> or in the class's `internal`."};
   count_effect(message.body.size() + to.key().size());
   if (to.key().size() > limits::actor_key_bytes_max)
-    throw rejection{"The key of a message has " + std::to_string(to.key().size()) +
-                    " bytes, and the limit is " + std::to_string(limits::actor_key_bytes_max) + "."};
+    throw detail::misuse{"The key of a message has " + std::to_string(to.key().size()) +
+                         " bytes, and the limit is " + std::to_string(limits::actor_key_bytes_max) + "."};
   effect_wire::Letter letter;
   *letter.mutable_to() = std::move(to);
   letter.set_type(std::move(message.type));
   letter.set_body(std::move(message.body));
   if (!trace_.empty())
     letter.set_trace(trace_);
+  letter.set_wait(wait_);
   return letter;
 }
 
 void command_effects::schedule(const handler_call& by, std::string_view name, std::int64_t due_ms,
                                outgoing_message message) {
   if (due_ms > now_ms() + std::chrono::milliseconds{limits::timer_delay_max}.count())
-    throw rejection{"A timer may be due in at most 10 years."};
+    throw detail::misuse{"A timer may be due in at most 10 years."};
   if (name.size() > limits::timer_name_bytes_max)
-    throw rejection{"A timer's name has " + std::to_string(name.size()) + " bytes, and the limit is 255."};
+    throw detail::misuse{"A timer's name has " + std::to_string(name.size()) +
+                         " bytes, and the limit is 255."};
   auto timer = make_letter(address_of(by), std::move(message));
   timer.set_timer(std::string{name});
   // A timer that keeps scheduling itself in the past must not starve the others.
@@ -217,8 +240,21 @@ bool command_effects::cancel(const handler_call& by, std::string_view name) {
   return tables().cancel(address_of(by), name);
 }
 
-void command_effects::cancel_all(const handler_call& by) {
+void command_effects::end_entity(const handler_call& by) {
   tables().cancel_all(address_of(by));
+  if (rows_.level() >= erasure_level)
+    erasure_table{rows_, tables().head(), cause_.index}.clear(address_of(by), events_before_);
+}
+
+void command_effects::erase_traces(const handler_call& by) {
+  if (rows_.level() >= erasure_level)
+    erasure_table{rows_, tables().head(), cause_.index}.erase(address_of(by));
+}
+
+void command_effects::set_aside(const handler_call& by, effect_wire::Letter letter) {
+  *letter.mutable_to() = address_of(by);
+  letter.set_time_ms(tables().head().now_ms());
+  tables().add_dead_letter(letter);
 }
 
 bool command_effects::has_second_instance(const outgoing_message& message, const handler_call& by) {
@@ -265,16 +301,26 @@ effect_wire::Letter command_effects::address(const handler_call& by, outgoing_me
   if (message.key && enabled >= actor_features::keyed)
     to.set_key(*message.key);
   else if (enabled != 0 && !to.keyspace().empty())
-    throw rejection{"The message " + quoted(message.type) + " for the keyspace " + quoted(to.keyspace()) +
-                    " has no key; define key() for it in the class of " + quoted(to.actor()) + "."};
+    throw detail::misuse{"The message " + quoted(message.type) + " for the keyspace " +
+                         quoted(to.keyspace()) + " has no key; define key() for it in the class of " +
+                         quoted(to.actor()) + "."};
   return make_letter(std::move(to), std::move(message));
+}
+
+void command_effects::set_sender(effect_wire::Letter& letter, const handler_call& by) {
+  *letter.mutable_sender() = address_of(by);
+  const auto name = handler_failed_name(letter.type());
+  // Such a handler is rare, and the program knows of it without a read.
+  letter.set_returns_failure(rows_.level() >= schema_level && by.definition != nullptr &&
+                             by.definition->find(name) != nullptr &&
+                             actor_features::version_for_actors(rows_, by.actor, name) != 0);
 }
 
 void command_effects::send(const handler_call& by, outgoing_message message) {
   auto letter = address(by, std::move(message));
   if ((by.key || at_.keyspace.empty()) &&
       actor_features::version_for_actors(rows_, by.actor, undelivered_name(letter.type())) != 0)
-    *letter.mutable_sender() = address_of(by);
+    set_sender(letter, by);
   else if (rows_.level() >= workflows_level)
     *letter.mutable_from() = address_of(by);
   post_letter(tables(), at_, std::move(letter), cause_.identity);
@@ -291,17 +337,19 @@ void command_effects::ask(const handler_call& by, const outgoing_message& questi
   require_workflows();
   for (const auto& returned : {reply_name(question.type), undelivered_name(question.type)})
     if (actor_features::version_for_actors(rows_, by.actor, returned) == 0)
-      throw rejection{"The actor " + quoted(by.actor) + " has no handler for " + quoted(returned) +
-                      " in this cluster. Check that every member's program has it, and lists the question in "
-                      "QUORATE_MESSAGES."};
+      throw detail::misuse{
+          "The actor " + quoted(by.actor) + " has no handler for " + quoted(returned) +
+          " in this cluster. Check that every member's program has it, and lists the question in "
+          "QUORATE_MESSAGES."};
   ask(by, question, {});
 }
 
 void command_effects::ask(const handler_call& by, outgoing_message question, effect_wire::Ask how) {
   if (!by.key && !at_.keyspace.empty())
-    throw rejection{"In a keyspace, only a handler with a key can ask, because the reply goes to that key."};
+    throw detail::misuse{
+        "In a keyspace, only a handler with a key can ask, because the reply goes to that key."};
   auto letter = address(by, std::move(question));
-  *letter.mutable_sender() = address_of(by);
+  set_sender(letter, by);
   *letter.mutable_ask() = std::move(how);
   post_letter(tables(), at_, std::move(letter), cause_.identity);
 }
@@ -311,7 +359,9 @@ std::optional<effect_wire::Letter> command_effects::defer_answer() {
     return std::nullopt;
   is_deferred_ = true;
   auto back = letter_back(*cause_.letter, at_, rows_.level());
-  set_answer(back, cause_.letter->ask().ticket(), effect_wire::Outcome::OK, {});
+  auto waiting = make_outcome(effect_wire::Outcome::OK, {});
+  waiting.set_has_effect(cause_.letter->ask().reports_late());
+  set_answer(back, cause_.letter->ask().ticket(), std::move(waiting));
   return back;
 }
 
@@ -331,7 +381,7 @@ void command_effects::answer(const effect_wire::Letter& question, const effect_w
 }
 
 void command_effects::require_admin(std::string_view what) const {
-  if (cause_.who.is_checked && !cause_.who.is_admin)
+  if (is_restricted())
     throw effect_refused{errc::forbidden, std::string{what} + " needs the grant admin."};
 }
 
@@ -346,6 +396,7 @@ void command_effects::undo() {
   tables_.reset();
   rows_.undo();
   reset_limits();
+  wait_ = cause_.wait;
 }
 
 caller_info command_effects::caller() {
@@ -385,6 +436,7 @@ void command_effects::publish(const handler_call& by, outgoing_message event,
   stored.set_body(std::move(event.body));
   if (!trace_.empty())
     stored.set_trace(trace_);
+  stored.set_wait(wait_);
   if (task)
     *stored.mutable_task() = std::move(*task);
   events.append(std::move(stored));
@@ -395,8 +447,7 @@ void command_effects::check_fence_sender(std::string_view pool, std::string_view
     throw rejection{"A fence needs the name of a " + std::string{kind} + ", and " + quoted(pool) +
                     " cannot be one."};
   // A forged token would lock the instances out.
-  const auto own = std::string{pool_prefix}.append(pool);
-  if (cause_.who.is_checked && cause_.who.name != own && !cause_.who.name.starts_with(own + '/'))
+  if (cause_.who.is_checked && !is_instance_of(cause_.who, pool))
     throw rejection{"Only the " + std::string{kind} + " " + quoted(pool) + " may send this message."};
 }
 
@@ -429,7 +480,7 @@ void query_effects::log(const handler_call& by, std::string_view text) {
 }
 
 caller_info query_effects::caller() {
-  return client_named(rows_.get(effect_rows::query_caller).value_or(""));
+  return client_named(rows_.get(effect_rows::query_caller).value_or("u").substr(1));
 }
 
 std::int64_t query_effects::now_ms() {

@@ -39,8 +39,8 @@ void post_letter(effect_tables& tables, const group_location& from, effect_wire:
                                                       const group_location& at, std::uint32_t level,
                                                       effect_wire::Outcome::Kind kind, std::string_view body);
 /// Makes `letter` the Answer to the question with this ticket.
-void set_answer(effect_wire::Letter& letter, const effect_wire::Ticket& ticket,
-                effect_wire::Outcome::Kind kind, std::string_view body);
+void set_answer(effect_wire::Letter& letter, const effect_wire::Ticket& ticket, effect_wire::Outcome outcome);
+[[nodiscard]] effect_wire::Outcome make_outcome(effect_wire::Outcome::Kind kind, std::string_view body = {});
 
 /// Touches the state only when the handler uses an effect, so other handlers write what they did before level 6.
 class command_effects final : public handler_effects {
@@ -52,6 +52,8 @@ public:
     principal_view who = {};                      ///< of a client's command
     const effect_wire::Letter* letter = nullptr;  ///< of a timer or a message
     const actor_envelope* envelope = nullptr;     ///< of a client's command
+    std::uint64_t wait = 0;                       ///< see effect_wire::StreamPosition
+    log_index index = {};                         ///< of the batch
   };
 
   /// `rows` is the invocation's undo layer.
@@ -70,7 +72,7 @@ public:
   void schedule(const handler_call& by, std::string_view name, std::int64_t due_ms,
                 outgoing_message message) override;
   bool cancel(const handler_call& by, std::string_view name) override;
-  void cancel_all(const handler_call& by) override;
+  void end_entity(const handler_call& by) override;
   void send(const handler_call& by, outgoing_message message) override;
   void publish(const handler_call& by, outgoing_message event) override;
   void fence(const handler_call& by, std::string_view singleton, std::uint64_t token) override;
@@ -91,6 +93,18 @@ public:
   /// Makes the effects continue this trace_link, unless they are in its trace already. The handler gets a span there too.
   void join_trace(std::string_view link);
   void leave_trace() { trace_.clear(); }
+  /// The wait that the effects carry; see effect_wire::StreamPosition.
+  [[nodiscard]] std::uint64_t wait() const { return wait_; }
+  void set_wait(std::uint64_t id) { wait_ = id; }
+  /// A number that differs for each message, and is no secret.
+  [[nodiscard]] std::uint64_t seed() const { return at_.mixed_with(cause_.identity, cause_.time_ms); }
+  /// Whether the sender may be an authenticated user who is no administrator.
+  [[nodiscard]] bool is_restricted() const { return cause_.who.is_checked && !cause_.who.is_admin; }
+  [[nodiscard]] effect_wire::Head& head() { return tables().head(); }
+  /// Erases the events, dead letters and remembered responses of the call's key.
+  void erase_traces(const handler_call& by);
+  /// Keeps a message for the call's key as a dead letter.
+  void set_aside(const handler_call& by, effect_wire::Letter letter);
   /// Throws unless the group has `workflows_level`.
   void require_workflows() const;
   [[nodiscard]] bool is_for_client() const { return cause_.is_client; }
@@ -129,6 +143,7 @@ private:
   /// Rejects a client other than the instances of this pool.
   void check_fence_sender(std::string_view pool, std::string_view kind) const;
   [[nodiscard]] effect_wire::Letter address(const handler_call& by, outgoing_message message);
+  void set_sender(effect_wire::Letter& letter, const handler_call& by);
   [[nodiscard]] effect_tables& tables();
   [[nodiscard]] effect_wire::Address address_of(const handler_call& call) const;
   [[nodiscard]] std::string keyspace_for(const outgoing_message& message, const handler_call& by);
@@ -144,6 +159,9 @@ private:
   cause cause_;
   std::optional<effect_tables> tables_;
   std::optional<prng> random_;
+  std::uint64_t wait_ = cause_.wait;
+  std::uint64_t events_before_ =
+      0;  ///< the position of the last event before this handler; set with `tables_`
   std::size_t count_ = 0;
   std::size_t bytes_ = 0;
   bool is_deferred_ = false;
@@ -163,7 +181,7 @@ public:
   [[nodiscard]] prng& random() override { refuse(); }
   void schedule(const handler_call&, std::string_view, std::int64_t, outgoing_message) override { refuse(); }
   bool cancel(const handler_call&, std::string_view) override { refuse(); }
-  void cancel_all(const handler_call&) override { refuse(); }
+  void end_entity(const handler_call&) override { refuse(); }
   void send(const handler_call&, outgoing_message) override { refuse(); }
   void publish(const handler_call&, outgoing_message) override { refuse(); }
   [[nodiscard]] caller_info caller() override;

@@ -21,25 +21,6 @@ namespace {
 
 using detail::collection;
 
-std::optional<machine_answer> refuse_actor(const store_view& rows, const std::string& actor) {
-  if (actor_features::is_actor(actor) && actor_features::version_of(rows, actor) != 0)
-    return std::nullopt;
-  return machine_answer{errc::precondition_failed,
-                        "This cluster has no actor " + quorate::quoted(actor) + "."};
-}
-
-std::optional<machine_answer> refuse_entity(const store_view& rows, const effect_wire::Selection& entity,
-                                            const group_location& at) {
-  effect_wire::Address address;
-  address.set_actor(entity.actor());
-  address.set_key(entity.key());
-  address.set_keyspace(at.keyspace);
-  if (!entity.has_key() || entity.key().size() > limits::actor_key_bytes_max || !at.holds(address))
-    return machine_answer{errc::precondition_failed,
-                          "The entity's key is missing, too long, or of another shard."};
-  return refuse_actor(rows, entity.actor());
-}
-
 /// `suffix` follows the entity's prefix in the row's key.
 effect_wire::EntityRow entity_row_of(std::string_view suffix, std::string_view value) {
   effect_wire::EntityRow row;
@@ -71,6 +52,25 @@ std::optional<std::string> put_corrected(const collection& stored, const effect_
 }
 
 }  // namespace
+
+std::optional<machine_answer> refuse_actor(const store_view& rows, const std::string& actor) {
+  if (actor_features::is_actor(actor) && actor_features::version_of(rows, actor) != 0)
+    return std::nullopt;
+  return machine_answer{errc::precondition_failed,
+                        "This cluster has no actor " + quorate::quoted(actor) + "."};
+}
+
+std::optional<machine_answer> refuse_entity(const store_view& rows, const effect_wire::Selection& entity,
+                                            const group_location& at) {
+  effect_wire::Address address;
+  address.set_actor(entity.actor());
+  address.set_key(entity.key());
+  address.set_keyspace(at.keyspace);
+  if (!entity.has_key() || entity.key().size() > limits::actor_key_bytes_max || !at.holds(address))
+    return machine_answer{errc::precondition_failed,
+                          "The entity's key is missing, too long, or of another shard."};
+  return refuse_actor(rows, entity.actor());
+}
 
 machine_answer list_entities(std::string_view query, const store_view& rows, const group_location& at) {
   effect_wire::EntityList wanted;

@@ -7,6 +7,11 @@
 
 namespace quorate {
 
+/// These two return the response to a request for an actor that is not enabled, or for an entity that cannot be in this group.
+[[nodiscard]] std::optional<machine_answer> refuse_actor(const store_view& rows, const std::string& actor);
+[[nodiscard]] std::optional<machine_answer>
+refuse_entity(const store_view& rows, const effect_wire::Selection& entity, const group_location& at);
+
 /// These two take the query after its tag. They read only the rows that they return, and skip those of other shards.
 [[nodiscard]] machine_answer list_entities(std::string_view query, const store_view& rows,
                                            const group_location& at);

@@ -83,6 +83,14 @@ status check_actors(const std::vector<replicated_actor>& actors) {
       return failed;
     if (find_actor(actors, actor.name) != &actor)
       return failure{errc::bad_config, "two actors are named " + quoted(actor.name) + "; rename one"};
+    if (const auto& target = actor.scheduled) {
+      const auto* found = find_actor(actors, target->first);
+      if (found == nullptr || !found->workflow || found->find(target->second) == nullptr)
+        return failure{errc::bad_config,
+                       "the schedule " + quoted(actor.name) + " starts " + quoted(target->first) +
+                           ", but the program has no workflow of that name with the input " + target->second +
+                           "; correct make_schedule"};
+    }
     name_bytes += actor.name.size();
     for (const auto& handler : actor.handlers)
       name_bytes += actor.name.size() + handler.name.size();

@@ -38,6 +38,14 @@ public:
   using std::runtime_error::runtime_error;
 };
 
+namespace detail {
+/// The library's own `rejection`, for a limit or a mistake in the program. Another actor does not get it as a refusal.
+class misuse : public rejection {
+public:
+  using rejection::rejection;
+};
+}  // namespace detail
+
 class handler_effects;
 struct replicated_actor;
 struct workflow_definition;
@@ -124,6 +132,9 @@ struct message_handler {
   /// For the schema. Null for the library's own messages.
   type_getter message_shape = nullptr;
   type_getter response_shape = nullptr;
+  /// Says why the receiving node refuses a client's encoded message. Unlike `run`, it may depend on that node.
+  std::optional<std::string> (*check_on_arrival)(std::string_view message) = nullptr;
+  bool starts_run = false;  ///< it takes a workflow's input
 };
 
 /// A replicated actor without its C++ types. Copies share one immutable instance of the user's class.
@@ -138,6 +149,8 @@ struct replicated_actor {
   std::vector<std::string> retired = {};  ///< the names of maps and values whose data it has given up
   bool is_in_every_keyspace = false;      ///< it has an instance in each; `keyspace` is then unset
   type_getter result_shape = nullptr;     ///< of a workflow
+  /// Of a schedule: the workflow that it starts, and the name of the input.
+  std::optional<std::pair<std::string, std::string>> scheduled = {};
 
   /// Returns null if the actor does not handle a message type of this name.
   [[nodiscard]] const message_handler* find(std::string_view message) const;

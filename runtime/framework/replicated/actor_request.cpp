@@ -2,6 +2,7 @@
 #include "runtime/framework/replicated/actor_request.hpp"
 
 #include "actors/bytes.hpp"
+#include "actors/command_headers.hpp"
 #include "runtime/framework/replicated/actor_definition.hpp"
 #include "runtime/framework/replicated/trace_link.hpp"
 
@@ -90,22 +91,23 @@ actor_request starting_with(actor_request signal, std::string_view name, std::st
   return signal;
 }
 
+actor_request joining_any_run(actor_request input) {
+  input.body =
+      changed_body(input.body, [](actor_envelope& envelope) { envelope.start_name = envelope.message_name; });
+  return input;
+}
+
 payload with_trace(const payload& body, std::string_view link) {
-  auto inner = body.view();
-  const auto is_sequenced =
-      inner.starts_with(static_cast<char>(sequence_service)) && inner.size() > sequence_header_bytes;
-  inner.remove_prefix(is_sequenced ? sequence_header_bytes : 0);
+  const auto inner = split_headers(body.view()).command;
   if (!inner.starts_with(static_cast<char>(actor_service)))
     return body;
   auto changed = changed_body(body.slice(inner), [&](actor_envelope& envelope) { envelope.trace = link; });
-  return is_sequenced
-             ? payload{std::string{body.view().substr(0, sequence_header_bytes)}.append(changed.view())}
-             : changed;
+  const auto headers = body.view().substr(0, body.size() - inner.size());
+  return headers.empty() ? changed : payload{std::string{headers}.append(changed.view())};
 }
 
 std::string_view trace_in(std::string_view body) {
-  if (body.starts_with(static_cast<char>(sequence_service)) && body.size() > sequence_header_bytes)
-    body.remove_prefix(sequence_header_bytes);
+  body = split_headers(body).command;
   if (body.size() < 2 || body.front() != static_cast<char>(actor_service) || (body[1] & trace_flags) == 0)
     return {};
   return parse_envelope(body.substr(1)).value_or(actor_envelope{}).trace;

@@ -32,7 +32,7 @@ struct actor_envelope {
   bool awaits_event = false;  ///< the response is a position in the event stream, instead of the handler's
   /// Set if the sender waits for a run's response to this signal. Unless it is empty, a retry has the same one.
   std::optional<std::string_view> signal_id = {};
-  /// Unless the name is empty, this input starts the signal's run if its key has none.
+  /// Unless the name is empty, this input starts the signal's run if its key has none. Of an input, see `joining_any_run`.
   std::string_view start_name = {};
   std::string_view start = {};
   std::string_view trace = {};  ///< a trace_link
@@ -66,6 +66,8 @@ struct actor_request {
 [[nodiscard]] actor_request awaiting_response(actor_request signal, std::string_view id);
 [[nodiscard]] actor_request starting_with(actor_request signal, std::string_view name,
                                           std::string_view input);
+/// Lets a workflow's input succeed if its key has a run with another one.
+[[nodiscard]] actor_request joining_any_run(actor_request input);
 /// Returns the body of a command or a pool's call with this trace_link, which may be empty. Any other body stays as it is.
 [[nodiscard]] payload with_trace(const payload& body, std::string_view link);
 /// Returns the trace_link of a command's body, with its service byte, if it has one.

@@ -139,8 +139,8 @@ collection::entries collection::scan(std::string_view prefix, std::string_view f
 
 void collection::put(std::string_view key, std::string value) const {
   if (key.size() > limits::actor_key_bytes_max)
-    throw rejection{"A map key has " + std::to_string(key.size()) + " bytes, and the limit is " +
-                    std::to_string(limits::actor_key_bytes_max) + "."};
+    throw misuse{"A map key has " + std::to_string(key.size()) + " bytes, and the limit is " +
+                 std::to_string(limits::actor_key_bytes_max) + "."};
   call_->writable->put(row(key), std::move(value));
 }
 

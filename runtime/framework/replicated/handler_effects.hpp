@@ -37,6 +37,11 @@ struct outgoing_message {
   return "undelivered<" + std::string{type} + ">";
 }
 
+/// The same if their handler has failed in another way than by a `rejection`.
+[[nodiscard]] inline std::string handler_failed_name(std::string_view type) {
+  return "handler_failed<" + std::string{type} + ">";
+}
+
 /// The name under which an actor receives the responses to its questions of this type.
 [[nodiscard]] inline std::string reply_name(std::string_view type) {
   return "reply<" + std::string{type} + ">";
@@ -50,6 +55,14 @@ inline constexpr std::string_view malformed = " is malformed, or does not match 
 inline constexpr std::string_view misplaced = "; use its default handle, ";
 inline constexpr std::string_view suspended = ", and is suspended; see quorate program status.";
 inline constexpr std::string_view crashed = ", and was not executed; see quorate program status.";
+inline constexpr std::string_view erased_response =
+    "The command was executed earlier, and its response has been erased.";
+
+/// What a user who is no administrator gets in place of an exception's text. It is not stored.
+[[nodiscard]] inline std::string hidden(std::string_view reference) {
+  return "The handler threw an exception. Its text is in the nodes' logs, with the reference " +
+         std::string{reference} + ".";
+}
 
 [[nodiscard]] constexpr bool is_of_crash(std::string_view reason) {
   return reason.ends_with(suspended) || reason.ends_with(crashed);
@@ -90,8 +103,8 @@ public:
                         outgoing_message message) = 0;
   /// Returns whether there was such a timer.
   virtual bool cancel(const handler_call& by, std::string_view name) = 0;
-  /// Cancels all timers of the call's key.
-  virtual void cancel_all(const handler_call& by) = 0;
+  /// Cancels all timers of the call's key, and hides its earlier events.
+  virtual void end_entity(const handler_call& by) = 0;
   virtual void send(const handler_call& by, outgoing_message message) = 0;
   virtual void publish(const handler_call& by, outgoing_message event) = 0;
   /// See state::fence.

@@ -33,9 +33,8 @@ std::string_view run_journal::input() const {
 }
 
 const workflow_wire::Step& run_journal::state_at(std::size_t position) const {
-  const auto& entry = entry_at(position);
-  if (!entry.is_started() || entry.cancelled())
-    return entry;
+  if (position < entries_.size() && (!entry_at(position).is_started() || entry_at(position).cancelled()))
+    return entry_at(position);
   const auto found = started_.find(static_cast<std::int64_t>(position));
   ENSURE(found != started_.end(), "a started step has no state");
   return *found->second.step;

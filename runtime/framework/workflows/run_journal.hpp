@@ -21,7 +21,7 @@ public:
   [[nodiscard]] const workflow_wire::Step& entry_at(std::size_t position) const {
     return *entries_.at(position);
   }
-  /// The same, except for a started step.
+  /// The same, except for a started step, which may also be a new one.
   [[nodiscard]] const workflow_wire::Step& state_at(std::size_t position) const;
   [[nodiscard]] int open_started() const { return open_started_; }
   /// Adds one that the replay has begun. `step` must outlive this object.

@@ -4,8 +4,10 @@
 #include "actors/handler_guard.hpp"
 #include "actors/hash.hpp"
 #include "actors/wording.hpp"
+#include "runtime/framework/effects/time_zones.hpp"
 #include "runtime/framework/replicated/actor_features.hpp"
 #include "runtime/framework/replicated/trace_link.hpp"
+#include "runtime/framework/workflows/run_journal.hpp"
 #include "runtime/framework/workflows/run_tasks.hpp"
 
 #include <algorithm>
@@ -16,6 +18,7 @@ namespace {
 
 constexpr std::string_view run_timer = "run";
 constexpr std::chrono::milliseconds default_retention = std::chrono::days{7};
+constexpr std::uint64_t schedule_retry_ms = 10'000;
 
 /// The result is stored, so it never changes. It is not 0.
 std::uint64_t derived_run_id(const handler_call& call, std::uint64_t first, std::uint64_t second,
@@ -49,6 +52,7 @@ void run_progress::advance(const std::optional<std::string>& refused) {
   // Neither a run's retention nor its next round belongs to its trace.
   if (has_ended(run_) || run_.trace().empty())
     effects_.leave_trace();
+  effects_.set_wait(0);
   set_timer();
 }
 
@@ -56,7 +60,9 @@ void run_progress::begin_journal(std::string input) {
   store_.begin_journal(std::move(input));
   run_.set_id(next_run_id());
   run_.set_version(call_.version);
-  run_.set_compares_messages(level_of(call_) >= schema_level);
+  run_.set_is_strict(level_of(call_) >= strict_runs_level);
+  run_.set_has_secret(run_.is_strict() && effects_.head().has_secret());
+  run_.clear_ignored();
   run_.clear_accepted_steps();
   run_.set_restarted_ms(now_ms_);
   ENSURE(!run_.cancel_requested(), "a cancelled run begins again");
@@ -75,7 +81,8 @@ std::uint64_t run_progress::next_run_id() {
     if (letter != nullptr)
       return derived_run_id(call_, letter->source(), letter->number(), letter->time_ms());
   }
-  return effects_.random().next() | 1U;
+  return (level_of(call_) >= strict_runs_level ? prng{effects_.seed()}.next() : effects_.random().next()) |
+         1U;
 }
 
 void run_progress::tell_called_runs(const workflow_wire::Step& step, bool stays) {
@@ -126,10 +133,23 @@ void run_progress::cancel_step(workflow_wire::Step& step) {
     tell_called_runs(step, true);
   // No worker has a task between its attempts.
   else if (step.kind() == workflow_wire::Step::SLEEP || step.items(0).has_again_ms())
-    store_.add_outcome(step, 0, cancelled_outcome(), now_ms_);
+    store_.add_outcome(step, 0, make_outcome(effect_wire::Outcome::CANCELLED), now_ms_);
   // If no worker has it, its heartbeat timeout ends it.
   else if (step.heartbeat_ms() != 0 && step.items(0).beat_ms() == 0)
     step.mutable_items(0)->set_beat_ms(now_ms_);
+}
+
+void run_progress::end_cancelled_call(workflow_wire::Step& step) {
+  if (step.is_started() || !step.cancel_requested() || step.ended_ms() == 0)
+    return;
+  // If no run has been interrupted, the function gets their results, and the cancellation at its next wait.
+  for (auto& outcome : *step.mutable_outcomes()) {
+    step.set_cancelled(step.cancelled() || outcome.was_interrupted() ||
+                       outcome.kind() == effect_wire::Outcome::CANCELLED);
+    if (outcome.kind() == effect_wire::Outcome::CANCELLED)
+      outcome.set_kind(effect_wire::Outcome::TIMED_OUT);
+  }
+  run_.set_cancel_delivered(step.cancelled());
 }
 
 const workflow_wire::Step* run_progress::first_timeout() const {
@@ -145,9 +165,14 @@ const workflow_wire::Step* run_progress::first_timeout() const {
 void run_progress::end_due_steps() {
   if (auto* step = store_.open_step();
       step != nullptr && run_.cancel_requested() && !run_.cancel_delivered() && is_interruptible(*step)) {
-    step->set_cancelled(true);
-    run_.set_cancel_delivered(true);
-    abandon_step(*step);
+    // The run must not go on, or count as cancelled, while its called runs can still act.
+    if (run_.is_strict() && step->cancels_abandoned()) {
+      cancel_step(*step);
+    } else {
+      step->set_cancelled(true);
+      run_.set_cancel_delivered(true);
+      abandon_step(*step);
+    }
   }
   fail_silent_attempts(store_, now_ms_);
   for (const auto* due = first_timeout(); due != nullptr && due->due_ms() <= now_ms_; due = first_timeout()) {
@@ -162,7 +187,8 @@ void run_progress::end_due_steps() {
 std::optional<std::uint64_t> run_progress::replay_due_ms() {
   if (run_.status() != workflow_wire::RUNNING)
     return std::nullopt;
-  if (store_.open_step() == nullptr)
+  const auto is_open = [&](std::uint32_t position) { return store_.open_step_at(position) != nullptr; };
+  if (store_.open_step() == nullptr && std::ranges::none_of(run_.finishing(), is_open))
     return now_ms_;
   std::optional<std::uint64_t> due_ms;
   store_.for_each_open_step([&](const workflow_wire::Step& step) {
@@ -187,12 +213,30 @@ void run_progress::go_on() {
       effects_.log(call_, line);
   if (replayed.how == replay_result::ending::thrown)
     handle_exception(replayed);
+  else if (replayed.failure)
+    handle_failure(replayed);
   else if (replayed.how == replay_result::ending::stopped)
     stop(replayed.text);
   else if (replayed.how == replay_result::ending::rejected && is_new_)
     throw rejection{replayed.text};
   else
     apply(std::move(replayed));
+}
+
+void run_progress::handle_failure(const replay_result& replayed) {
+  const auto& failure = replayed.failure.value();
+  if (!run_.has_failed_step() || run_.failed_step() != failure.position || failure.repeats.empty()) {
+    run_.set_failed_step(failure.position);
+    return stop(replayed.text);
+  }
+  run_.clear_failed_step();
+  std::vector<workflow_wire::Step> steps;
+  for (const run_journal journal{store_}; const auto position : failure.repeats)
+    steps.push_back(journal.state_at(position));
+  for (auto& step : steps)
+    store_.reopen_step(std::move(step), now_ms_);
+  run_.clear_finishing();
+  go_on();
 }
 
 void run_progress::handle_exception(const replay_result& replayed) {
@@ -217,7 +261,7 @@ void run_progress::apply(replay_result replayed) {
       auto& item = *open->mutable_items(static_cast<int>(effect.ticket.item()));
       item.clear_again_ms();
       item.clear_beat_ms();
-      item.set_digest(effect.ticket.digest());
+      note_sent(item, effect.ticket);
     }
     carry_out(std::move(effect));
   }
@@ -233,17 +277,14 @@ void run_progress::apply(replay_result replayed) {
     run_.set_cancel_delivered(run_.cancel_delivered() || step.cancelled());
     store_.add_step(std::move(step));
   }
-  run_.set_note(std::move(replayed.note));
-  if (!replayed.status_type.empty() || !run_.status_type().empty()) {
-    run_.set_status_type(std::move(replayed.status_type));
-    run_.set_status_value(std::move(replayed.status_value));
-  }
-  run_.set_retention_ms(replayed.retention_ms);
+  keep_settings(replayed);
   ENSURE((store_.open_step() != nullptr) == (replayed.how == replay_result::ending::waits),
          "a run waits without an open step, or ends with one");
   for (const auto position : cancelled_steps)
     if (auto* step = store_.open_step_at(static_cast<std::uint32_t>(position)))
       cancel_step(*step);
+  if (!run_.finishing().empty())
+    return;
   switch (replayed.how) {
   case replay_result::ending::returned:
     return end(workflow_wire::COMPLETED, std::move(replayed.text));
@@ -252,14 +293,42 @@ void run_progress::apply(replay_result replayed) {
   case replay_result::ending::cancelled:
     return end(workflow_wire::CANCELLED, std::move(replayed.text));
   case replay_result::ending::restarted:
-    run_.set_restarts(run_.restarts() + 1);
-    abandon_open_steps();
-    responses_.reject_received();
-    run_.clear_trace();
-    return begin_journal(std::move(replayed.text));
+    return restart(std::move(replayed.text));
   default:
     return;
   }
+}
+
+void run_progress::keep_settings(replay_result& replayed) {
+  run_.set_note(std::move(replayed.note));
+  if (!replayed.status_type.empty() || !run_.status_type().empty()) {
+    run_.set_status_type(std::move(replayed.status_type));
+    run_.set_status_value(std::move(replayed.status_value));
+  }
+  run_.set_retention_ms(replayed.retention_ms);
+  if (level_of(call_) < strict_runs_level)
+    return;
+  run_.clear_failed_step();
+  run_.mutable_finishing()->Assign(replayed.finishing.begin(), replayed.finishing.end());
+  run_.mutable_ignored()->Assign(replayed.ignored.begin(), replayed.ignored.end());
+  run_.mutable_discarded_signals()->Assign(replayed.discarded_signals.begin(),
+                                           replayed.discarded_signals.end());
+  if (replayed.memo && replayed.how == replay_result::ending::restarted && replayed.finishing.empty())
+    run_.set_memo(std::move(*replayed.memo));
+  auto& zones = *effects_.head().mutable_time_zones();
+  if (!replayed.wanted_time_zone.empty() && zones.size() < time_zones_max &&
+      !std::ranges::contains(zones, replayed.wanted_time_zone))
+    zones.Add(std::move(replayed.wanted_time_zone));
+}
+
+void run_progress::restart(std::string input) {
+  if (run_.restarts() == 0 && level_of(call_) >= strict_runs_level)
+    run_.set_input_digest(flow_.digest_of_input(run_journal{store_}.input()).value_or(0));
+  run_.set_restarts(run_.restarts() + 1);
+  abandon_open_steps();
+  responses_.reject_received();
+  run_.clear_trace();
+  begin_journal(std::move(input));
 }
 
 void run_progress::record_calls(const std::vector<step_effect>& effects) {
@@ -286,6 +355,7 @@ void run_progress::record_calls(const std::vector<step_effect>& effects) {
 
 void run_progress::carry_out(step_effect effect) {
   effect.message.actor = effect.target;
+  effects_.set_wait(effect.wait);
   if (effect.kind == step_kind::send)
     return effects_.send(call_, std::move(effect.message));
   if (effect.kind == step_kind::publish)
@@ -296,7 +366,7 @@ void run_progress::carry_out(step_effect effect) {
     task.set_result_type(std::move(effect.result_type));
     return effects_.publish(call_, std::move(effect.message), std::move(task));
   }
-  effect_wire::Ask how;
+  auto& how = effect.how;
   *how.mutable_ticket() = std::move(effect.ticket);
   how.set_awaits_end(effect.kind == step_kind::call);
   effects_.ask(call_, std::move(effect.message), std::move(how));
@@ -312,8 +382,24 @@ void run_progress::stop(const std::string& reason) {
   run_.set_reason(reason.substr(0, limits::run_text_bytes_max));
 }
 
+void run_progress::set_aside_signals() {
+  for (const auto& [arrival, signal] : store_.read_signals()) {
+    store_.erase_signal(arrival, signal);
+    if (std::ranges::contains(run_.discarded_signals(), signal.type()) || responses_.has_sender(arrival))
+      continue;
+    effect_wire::Letter unread;
+    unread.set_type(signal.type());
+    unread.set_body(signal.body());
+    unread.set_reason("The run has ended without receiving this signal.");
+    effects_.set_aside(call_, std::move(unread));
+  }
+}
+
 void run_progress::end(workflow_wire::Status how, std::string text) {
   abandon_open_steps();
+  run_.clear_finishing();
+  if (run_.is_strict())
+    set_aside_signals();
   responses_.reject_all(how, text);
   run_.set_status(how);
   run_.set_ended_ms(now_ms_);
@@ -338,17 +424,21 @@ void run_progress::end(workflow_wire::Status how, std::string text) {
 void run_progress::answer_waiter(effect_wire::Letter letter) {
   const auto waiting = effect_rows::parse<effect_wire::Answer>(letter.body());
   const auto& ticket = waiting.ticket();
+  using effect_wire::Outcome;
+  const auto has_cancelled = waiting.outcome().kind() == Outcome::CANCELLED;
+  auto outcome = make_outcome(Outcome::REJECTED, run_.reason());
   if (run_.status() == workflow_wire::COMPLETED)
-    set_answer(letter, ticket, effect_wire::Outcome::OK, run_.result());
-  else if (run_.status() == workflow_wire::CANCELLED &&
-           waiting.outcome().kind() == effect_wire::Outcome::CANCELLED)
-    set_answer(letter, ticket, effect_wire::Outcome::CANCELLED, {});
-  else if (run_.status() == workflow_wire::FAILED)
-    set_answer(letter, ticket, effect_wire::Outcome::REJECTED, run_.reason());
-  else
-    set_answer(letter, ticket, effect_wire::Outcome::REJECTED,
-               std::string{run_.status() == workflow_wire::CANCELLED ? "cancelled" : "terminated"} +
-                   (run_.reason().empty() ? "" : ": " + run_.reason()));
+    outcome = make_outcome(Outcome::OK, run_.result());
+  else if (run_.status() == workflow_wire::CANCELLED && has_cancelled)
+    outcome = make_outcome(Outcome::CANCELLED);
+  else if (run_.status() != workflow_wire::FAILED)
+    outcome.set_body(std::string{run_.status() == workflow_wire::CANCELLED ? "cancelled" : "terminated"} +
+                     (run_.reason().empty() ? "" : ": " + run_.reason()));
+  if (waiting.outcome().has_effect() && run_.call() == called_run_id(ticket, call_)) {
+    outcome.set_was_interrupted(has_cancelled && run_.cancel_delivered());
+    outcome.set_has_effect(run_.status() == workflow_wire::COMPLETED && !run_.cancel_delivered());
+  }
+  set_answer(letter, ticket, std::move(outcome));
   effects_.post(std::move(letter));
 }
 
@@ -356,6 +446,8 @@ void run_progress::set_timer() {
   auto due_ms = std::min(replay_due_ms().value_or(UINT64_MAX), heartbeat_deadline_ms(store_));
   if (const auto* step = first_timeout())
     due_ms = std::min(due_ms, step->due_ms());
+  if (retries_itself())
+    due_ms = std::min(due_ms, now_ms_ + schedule_retry_ms);
   if (has_ended(run_))
     due_ms =
         run_.ended_ms() + (run_.retention_ms() != 0 ? run_.retention_ms()

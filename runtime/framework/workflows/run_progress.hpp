@@ -29,11 +29,18 @@ public:
   /// Also abandons the open steps.
   void end(workflow_wire::Status how, std::string text);
   void answer_waiter(effect_wire::Letter letter);
+  /// Call it when a step has got an outcome. It completes the cancellation of a call whose runs have all ended.
+  void end_cancelled_call(workflow_wire::Step& step);
   void cancel_timer();
 
   [[nodiscard]] bool is_new() const { return is_new_; }
   /// If so, a `rejection` has come from one of the replay's effects.
   [[nodiscard]] bool has_replayed() const { return has_replayed_; }
+  /// Whether it is a schedule that has stopped, such as for a target that a rollout has not enabled yet.
+  [[nodiscard]] bool retries_itself() const {
+    return flow_.is_schedule && run_.status() == workflow_wire::STOPPED &&
+           level_of(call_) >= strict_runs_level;
+  }
 
 private:
   [[nodiscard]] std::uint64_t next_run_id();
@@ -49,6 +56,12 @@ private:
   [[nodiscard]] std::optional<std::uint64_t> replay_due_ms();
   void go_on();
   void apply(replay_result replayed);
+  /// Stops the run, or opens the steps again if it has stopped at the same failure before, and was retried since.
+  void handle_failure(const replay_result& replayed);
+  /// Stores what the function has said beside its steps.
+  void keep_settings(replay_result& replayed);
+  void restart(std::string input);
+  void set_aside_signals();
   /// Stores what `tell_called_runs` needs.
   void record_calls(const std::vector<step_effect>& effects);
   void carry_out(step_effect effect);

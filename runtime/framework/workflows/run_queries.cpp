@@ -119,6 +119,8 @@ private:
     report.set_continues(continues);
     if (task)
       set_open_step(report, *task);
+    if (!lists_steps(wanted_))
+      hide_steps(report);
   }
 
   const workflow_definition& flow_;
@@ -141,6 +143,9 @@ workflow_wire::Report report_of(std::string_view key, workflow_wire::Run run, st
     return report;
   if (const auto& steps = run.tail().steps(); !steps.empty() && steps.rbegin()->ended_ms() == 0)
     set_open_step(report, *steps.rbegin());
+  for (const auto& step : run.started())
+    if (!report.has_open() && std::ranges::contains(run.finishing(), step.position()))
+      set_open_step(report, step);
   report.set_callers(static_cast<std::uint32_t>(run.waiters_size()));
   run.clear_tail();
   run.clear_started();
@@ -153,8 +158,17 @@ workflow_wire::Report report_of(std::string_view key, workflow_wire::Run run, st
   run.clear_caller();
   run.clear_bytes();
   run.clear_signal_bytes();
+  run.clear_input_digest();
+  run.clear_memo();
   *report.mutable_run() = std::move(run);
   return report;
+}
+
+void hide_steps(workflow_wire::Report& report) {
+  report.clear_open();
+  report.clear_open_items();
+  if (report.run().status() == workflow_wire::STOPPED)
+    report.mutable_run()->clear_reason();
 }
 
 workflow_wire::Report show_stored_run(const workflow_definition& flow, const handler_call& call,
@@ -171,10 +185,12 @@ workflow_wire::Report show_stored_run(const workflow_definition& flow, const han
     return report;
   report.mutable_run()->set_result(stored.run().result());
   report.set_input_type(flow.input_type);
-  if (wanted.with_steps()) {
+  if (wanted.with_steps() || wanted.with_status_value())
     report.mutable_run()->set_status_value(stored.run().status_value());
+  if (wanted.with_steps())
     add_journal(report, stored);
-  }
+  else
+    hide_steps(report);
   if (wanted.with_details()) {
     auto replayed = replay_run(flow, *call.key, stored, report.now_ms(), replay_purpose::inspection);
     report.mutable_messages()->Add(replayed.messages.begin(), replayed.messages.end());

@@ -10,6 +10,9 @@ namespace quorate {
 [[nodiscard]] workflow_wire::Report report_of(std::string_view key, workflow_wire::Run run,
                                               std::int64_t now_ms);
 
+/// Removes what needs `read` for all keys.
+void hide_steps(workflow_wire::Report& report);
+
 [[nodiscard]] workflow_wire::Report show_stored_run(const workflow_definition& flow, const handler_call& call,
                                                     const workflow_wire::Show& wanted);
 

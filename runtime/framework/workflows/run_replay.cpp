@@ -4,8 +4,11 @@
 #include "actors/ensure.hpp"
 #include "actors/limits.hpp"
 #include "actors/terminate_scope.hpp"
+#include "actors/utf8_prefix.hpp"
 #include "actors/wording.hpp"
+#include "runtime/framework/effects/group_secret.hpp"
 #include "runtime/framework/effects/handler_outlet.hpp"
+#include "runtime/framework/effects/time_zones.hpp"
 #include "runtime/framework/schema/encoding_scope.hpp"
 #include "runtime/framework/workflows/run_journal.hpp"
 #include "runtime/framework/workflows/step_budget.hpp"
@@ -14,6 +17,7 @@
 #include <algorithm>
 #include <cmath>
 #include <csetjmp>
+#include <format>
 
 namespace quorate {
 
@@ -33,6 +37,8 @@ constexpr int caught_interrupts_max = 1'000;
 /// From this level on, an exception that may not leave a function stops the run instead of the process.
 constexpr std::uint32_t noexcept_steps_level = 9;
 
+constexpr std::string_view unexamined_text = "has failed, and the workflow has not examined its result";
+
 /// The limit is far beyond that of timers, and safe to convert. NaN becomes it too.
 std::uint64_t whole_ms(double time_ms) {
   constexpr double never_ms = 1e18;
@@ -51,17 +57,24 @@ Step step_for(const step_request& wanted) {
   return step;
 }
 
-bool repeats(const step_request& wanted, const Step& recorded) {
-  return static_cast<int>(wanted.kind) == recorded.kind() && wanted.target == recorded.target() &&
-         wanted.count == recorded.count() && std::ranges::equal(wanted.types, recorded.types()) &&
+bool repeats(const step_request& wanted, const Step& recorded, bool allows_other_target) {
+  const auto has_target =
+      (allows_other_target && has_messages(recorded)) ||
+      (wanted.target == recorded.target() && std::ranges::equal(wanted.types, recorded.types()));
+  return static_cast<int>(wanted.kind) == recorded.kind() && has_target && wanted.count == recorded.count() &&
          wanted.is_started == recorded.is_started() &&
          std::ranges::equal(wanted.subjects, recorded.subjects());
 }
 
 step_outcome view_of(const effect_wire::Outcome& stored) {
   using effect_wire::Outcome;
-  return {stored.kind() == Outcome::OK, stored.kind() == Outcome::TIMED_OUT, stored.type(), stored.body(),
-          stored.kind() == Outcome::CANCELLED};
+  return {stored.kind() == Outcome::OK,
+          stored.kind() == Outcome::TIMED_OUT,
+          stored.type(),
+          stored.body(),
+          stored.kind() == Outcome::CANCELLED,
+          std::nullopt,
+          stored.kind() == Outcome::FAILED};
 }
 
 std::vector<step_outcome> outcomes_in(const Step& step) {
@@ -85,15 +98,15 @@ class replayer final : public flow_steps {
 public:
   replayer(const workflow_definition& flow, std::string_view key, const run_store& stored,
            std::uint64_t now_ms, replay_purpose purpose)
-      : flow_(flow), key_(key), level_(level_of(stored.call())), purpose_(purpose), run_(stored.run()),
-        journal_(stored), now_ms_(now_ms), reached_ms_(run_.restarted_ms()), caller_(&run_.caller()),
-        random_(run_.id()), budget_(run_, level_),
+      : flow_(flow), key_(key), level_(level_of(stored.call())), purpose_(purpose), rows_(stored.call().rows),
+        run_(stored.run()), journal_(stored), now_ms_(now_ms), reached_ms_(run_.restarted_ms()),
+        caller_(&run_.caller()), budget_(run_, level_),
         cancel_waits_(run_.cancel_requested() && !run_.cancel_delivered()) {}
 
   [[nodiscard]] replay_result run() && {
     const terminate_scope noexcept_guard{[this] { leave_noexcept_function(); },
                                          level_ >= noexcept_steps_level};
-    const detail::encoding_scope as_it_began{{.keeps_order = run_.compares_messages()}};
+    const detail::encoding_scope as_it_began{{.keeps_order = run_.is_strict()}};
     call_with_way_out();
     if (lacks_memory_)
       throw std::bad_alloc{};
@@ -102,14 +115,18 @@ public:
       result_.how = ending::stopped;
       result_.text = recorded_text() + ", but this program ends before it.";
     }
+    if (run_.is_strict())
+      settle_work();
     return std::move(result_);
   }
 
   std::vector<step_outcome> take(const step_request& wanted) override {
     if (has_left_ && std::uncaught_exceptions() > uncaught_before_)
       return std::vector<step_outcome>(wanted.count);  // in a destructor, which must not throw
-    if (has_left_)
+    if (has_left_) {
+      has_swallowed_ = true;
       leave(result_.how);
+    }
     if (!journal_.has_started(wanted.subjects, next_))
       stop("A started_step is empty, or belongs to another run.");
     if (wanted.count == 0 || (wanted.kind == step_kind::wait_all && journal_.are_seen(wanted.subjects)))
@@ -117,10 +134,11 @@ public:
     if (next_ >= run_.steps())
       return outcomes_of(begin(wanted));
     const auto& step = journal_.state_at(next_);
-    if (!repeats(wanted, step))
+    if (!repeats(wanted, step, flow_.is_schedule))
       stop(recorded_text() + ", but this program does " + describe_step(step_for(wanted)) + " there.");
     if (next_ >= run_.accepted_steps() &&
-        (requires_same_messages_ || (purpose_ == replay_purpose::check && result_.changed_message.empty())))
+        (requires_same_messages_ ||
+         (purpose_ == replay_purpose::check && result_.changed_message.empty() && !flow_.is_schedule)))
       compare_messages(wanted, step);
     if (purpose_ == replay_purpose::inspection && wanted.encode)
       show_messages(wanted, step);
@@ -132,9 +150,12 @@ public:
     return outcomes_of(journal_.entry_at(next_));
   }
 
-  [[nodiscard]] step_outcome started_outcome(std::int32_t position) const override {
-    return has_left_ ? step_outcome{}
-                     : view_of(journal_.state_at(static_cast<std::size_t>(position)).outcomes(0));
+  [[nodiscard]] step_outcome started_outcome(std::int32_t position) override {
+    if (has_left_)
+      return {};
+    auto outcome = view_of(journal_.state_at(static_cast<std::size_t>(position)).outcomes(0));
+    outcome.failure = ledger_.hand_out(static_cast<std::uint32_t>(position));
+    return outcome;
   }
 
   [[nodiscard]] std::vector<step_outcome> interrupted_outcomes() const override {
@@ -174,6 +195,19 @@ public:
       result_.retention_ms = std::clamp<std::uint64_t>(whole_ms(time_ms), 1, timer_delay_max_ms);
   }
   void require_same_messages() override { requires_same_messages_ = true; }
+  void discard_signals(std::string type) override {
+    if (!has_left_ && !std::ranges::contains(result_.discarded_signals, type))
+      result_.discarded_signals.push_back(std::move(type));
+  }
+
+  [[nodiscard]] std::optional<std::string_view> memo() const override {
+    return level_ >= strict_runs_level ? std::optional<std::string_view>{run_.memo()} : std::nullopt;
+  }
+  void set_memo(std::string bytes) override { result_.memo = std::move(bytes); }
+  [[nodiscard]] std::optional<std::string> time_zone(const std::string& name) override {
+    result_.wanted_time_zone = name;
+    return stored_time_zone(rows_, name).transform([](const auto& zone) { return zone.SerializeAsString(); });
+  }
 
   void log(std::string text) override {
     if (result_.lines.size() < limits::log_lines_of_call_max)
@@ -186,7 +220,11 @@ public:
   [[nodiscard]] std::string_view key() const override { return key_; }
   [[nodiscard]] std::uint32_t version() const override { return run_.version(); }
   [[nodiscard]] std::int64_t now_ms() const override { return static_cast<std::int64_t>(reached_ms_); }
-  [[nodiscard]] prng& random() override { return random_; }
+  [[nodiscard]] prng& random() override {
+    if (!random_)
+      random_ = run_.has_secret() ? secret_generator(rows_, "run" + ordered_key(run_.id())) : prng{run_.id()};
+    return *random_;
+  }
   [[nodiscard]] caller_info caller() const override {
     return {static_cast<caller_info::kind>(caller_->kind()), caller_->name(),
             caller_->has_key() ? std::optional{caller_->key()} : std::nullopt};
@@ -202,18 +240,60 @@ private:
   [[gnu::noinline]] void call_function() {
     try {
       auto result = flow_.run(journal_.input(), *this);
+      has_swallowed_ = has_left_;
       if (result.size() > limits::outcome_bytes_max)
         end(ending::stopped, "The workflow's result exceeds 64 KiB.");
       end(ending::returned, std::move(result));
     } catch (const flow_interrupt&) {
       ENSURE(has_left_, "a step of another run has interrupted this one");
     } catch (const cancelled& e) {
+      has_swallowed_ = has_left_;
       end(ending::cancelled, e.reason.substr(0, limits::run_text_bytes_max));
+    } catch (const task_failure& e) {
+      has_swallowed_ = has_left_;
+      if (!std::exchange(has_left_, true))
+        stop_at(ledger_.describe(e.position, run_.steps()), "has used up its attempts");
     } catch (const rejection& e) {
+      has_swallowed_ = has_left_;
       end(ending::rejected, std::string{std::string_view{e.what()}.substr(0, limits::run_text_bytes_max)});
     } catch (...) {
+      has_swallowed_ = has_left_;
       end_with_exception();
     }
+  }
+
+  /// Keeps a run from ending while it has started work, or a failure that its function has not examined.
+  void settle_work() {
+    if (result_.how == ending::stopped || result_.how == ending::thrown)
+      return;
+    if (has_swallowed_) {
+      result_.how = ending::stopped;
+      result_.text =
+          "The workflow catches the exception with which a step waits, and would so ignore a cancellation. "
+          "Catch std::exception instead of using catch (...).";
+      return;
+    }
+    result_.ignored = ledger_.ignored();
+    if (result_.how == ending::waits)
+      return;
+    const auto gives_up = result_.how == ending::rejected || result_.how == ending::cancelled;
+    result_.finishing = ledger_.open_work(gives_up);
+    if (auto failure =
+            gives_up || !result_.finishing.empty() ? std::nullopt : ledger_.any_failure(run_.steps()))
+      stop_at(std::move(*failure), unexamined_text);
+  }
+
+  void stop_at(work_ledger::oversight failure, std::string_view what) {
+    const auto& step = journal_.state_at(failure.position);
+    const auto outcomes = outcomes_in(step);
+    const auto& first = *std::ranges::find(outcomes, false, &step_outcome::succeeded);
+    result_.how = ending::stopped;
+    result_.text =
+        std::format("Step {}, {}, {}: {}. {}", failure.position + 1, describe_step(step), what,
+                    first.timed_out ? "timed out" : utf8_prefix(first.body, limits::run_text_bytes_max / 2),
+                    failure.repeats.empty() ? "Handle its result or call ignore(), and then retry the run."
+                                            : "A retry repeats the step.");
+    result_.failure = std::move(failure);
   }
 
   /// Only the first call counts.
@@ -282,8 +362,8 @@ private:
       return;
     auto text = recorded_text() + ", but this program sends another message there.";
     if (requires_same_messages_)
-      stop(run_.compares_messages() ? text + " Raise the class's version, or retry with --accept-changes."
-                                    : std::move(text));
+      stop(run_.is_strict() ? text + " Raise the class's version, or retry with --accept-changes."
+                            : std::move(text));
     result_.changed_message = std::move(text);
   }
 
@@ -305,7 +385,8 @@ private:
   /// A message that is about to be sent again may differ, since that is how a release repairs it.
   bool sends_same_messages(const step_request& wanted, const Step& step) {
     for (std::size_t item = 0; const auto& state : step.items()) {
-      if (!state.has_again_ms() && digest_of(wanted, item) != state.digest())
+      if (!state.has_again_ms() && !(step.is_repeated() && state.done()) &&
+          digest_of(wanted, item) != state.digest())
         return false;
       ++item;
     }
@@ -320,8 +401,8 @@ private:
   /// Returns nothing if the message cannot be encoded. The recorded one could, so it is another.
   std::optional<std::uint32_t> digest_of(const step_request& wanted, std::size_t item) {
     try {
-      const detail::encoding_scope for_digest{run_.compares_messages() ? detail::omission::all_defaults
-                                                                       : detail::omission::none};
+      const detail::encoding_scope for_digest{run_.is_strict() ? detail::omission::all_defaults
+                                                               : detail::omission::none};
       const auto message = wanted.encode(item);
       result_.compared_bytes += message.body.size();
       return message_digest(wanted.target, message);
@@ -339,6 +420,8 @@ private:
       reached_ms_ = std::max(reached_ms_, step.ended_ms());
     if (step.has_caller())
       caller_ = &step.caller();
+    if (run_.is_strict())
+      ledger_.pass(static_cast<std::uint32_t>(position), step);
     if (step.cancelled()) {
       interrupted_ = &step;
       budget_.begin_undoing();
@@ -350,11 +433,20 @@ private:
       budget_.pass_bytes(journal_.see_ends(step));
     if (step.is_started() || is_wait(step))
       return {{true, false, {}, {}, false, step.is_started() ? position : step.winner()}};
-    return outcomes_in(step);
+    auto outcomes = outcomes_in(step);
+    for (auto& one : outcomes)
+      if (!one.succeeded)
+        one.failure = ledger_.hand_out(static_cast<std::uint32_t>(position));
+    return outcomes;
   }
 
   /// Returns the new step if the function need not wait for it.
   const Step& begin(const step_request& wanted) {
+    if (auto failure = ledger_.dropped_failure(run_.steps())) {
+      has_left_ = true;
+      stop_at(std::move(*failure), unexamined_text);
+      interrupt();
+    }
     const auto is_over_limit = budget_.is_exceeded_by(wanted.count);
     if (is_over_limit && !(cancel_waits_ && level_ >= run_control_level)) {
       result_.is_at_limit = budget_.can_grow();
@@ -380,7 +472,7 @@ private:
 
   bool ends_at_once(const step_request& wanted, Step& step) {
     if (step.kind() == Step::SEND || step.kind() == Step::PUBLISH) {
-      produce_effect(wanted, 0, 0);
+      produce_effect(wanted, step, 0, {});
       if (level_ >= step_digests_level)
         step.set_digest(step_digest(0, result_.effects.back().ticket.digest()));
     } else if (step.kind() == Step::RESPOND) {
@@ -399,7 +491,8 @@ private:
       step.set_due_ms(std::max(now_ms_, (wanted.is_absolute ? 0 : now_ms_) + whole_ms(*wanted.timeout_ms)));
     if (level_ >= run_control_level && step.due_ms() > now_ms_ + timer_delay_max_ms)
       stop("A timer may be due in at most 10 years.");
-    step.set_cancels_abandoned(wanted.cancels_abandoned);
+    step.set_cancels_abandoned(
+        wanted.cancels_abandoned.value_or(run_.is_strict() && step.kind() == Step::CALL));
     if (!wanted.result_type.empty())
       step.set_result_type(wanted.result_type);
     step.set_attempts_max(wanted.attempts_max);
@@ -407,8 +500,9 @@ private:
     step.set_heartbeat_ms(std::min(whole_ms(wanted.heartbeat_ms.value_or(0)), timer_delay_max_ms));
     for (std::size_t item = 0; item < wanted.count && !is_wait(step); ++item) {
       if (wanted.encode)
-        produce_effect(wanted, item, 0);
-      step.add_items()->set_digest(wanted.encode ? result_.effects.back().ticket.digest() : 0);
+        produce_effect(wanted, step, item, {});
+      note_sent(*step.add_items(),
+                wanted.encode ? result_.effects.back().ticket : effect_wire::Ticket::default_instance());
       if (step.kind() == Step::CALL && item < shown_keys_max)
         step.add_keys(shortened(result_.effects.back().message.key.value_or("")));
     }
@@ -443,12 +537,13 @@ private:
   void produce_effects(const step_request& wanted, const Step& open) {
     for (std::size_t item = 0; const auto& state : open.items()) {
       if (state.has_again_ms() && state.again_ms() <= now_ms_)
-        produce_effect(wanted, item, state.attempt());
+        produce_effect(wanted, open, item, state);
       ++item;
     }
   }
 
-  void produce_effect(const step_request& wanted, std::size_t item, std::uint32_t attempt) {
+  void produce_effect(const step_request& wanted, const Step& step, std::size_t item,
+                      const Step::Item& state) {
     auto& effect = result_.effects.emplace_back();
     effect.message = encode(wanted, item);
     effect.message.actor = {};
@@ -458,33 +553,46 @@ private:
     effect.ticket.set_run(run_.id());
     effect.ticket.set_step(static_cast<std::uint32_t>(next_));
     effect.ticket.set_item(static_cast<std::uint32_t>(item));
-    effect.ticket.set_attempt(attempt);
-    effect.ticket.set_digest(run_.compares_messages() ? digest_of(wanted, item).value_or(0)
-                                                      : message_digest(effect.target, effect.message));
+    effect.ticket.set_attempt(state.attempt());
+    effect.ticket.set_digest(run_.is_strict() ? digest_of(wanted, item).value_or(0)
+                                              : message_digest(effect.target, effect.message));
+    effect.wait = caller_->wait() != 0 ? caller_->wait() : run_.caller().wait();
+    if (level_ >= strict_runs_level)
+      effect.how.set_joins(static_cast<effect_wire::Ask::Existing>(wanted.joins));
+    if (!run_.is_strict())
+      return;
+    if (step.kind() == Step::PERFORM)
+      effect.ticket.set_first_digest(state.first_digest() != 0 ? state.first_digest()
+                                                               : effect.ticket.digest() | 1U);
+    effect.how.set_reports_late(step.kind() == Step::ASK || step.cancels_abandoned());
+    effect.how.set_deadline_ms(effect.how.reports_late() ? step.due_ms() : 0);
   }
 
   const workflow_definition& flow_;
   std::string_view key_;
   std::uint32_t level_;
   replay_purpose purpose_;
+  const store_view& rows_;
   const workflow_wire::Run& run_;
   run_journal journal_;
+  work_ledger ledger_{journal_};
   std::uint64_t now_ms_;
 
   std::size_t next_ = 0;      ///< the number of steps that the function has passed
   std::uint64_t reached_ms_;  ///< when the last of them that can wait has ended
   const workflow_wire::Caller* caller_;
-  prng random_;
+  std::optional<prng> random_;
   step_budget budget_;
   bool cancel_waits_;
   const Step* interrupted_ = nullptr;  ///< has thrown `cancelled`
   bool requires_same_messages_ =
-      run_.compares_messages() && !flow_.accepts_changed_messages && purpose_ != replay_purpose::inspection;
+      run_.is_strict() && !flow_.is_schedule && purpose_ != replay_purpose::inspection;
   std::size_t shown_bytes_ = 0;
 
   replay_result result_;
   bool has_left_ = false;  ///< `result_` is decided
   bool lacks_memory_ = false;
+  bool has_swallowed_ = false;  ///< the function has gone on after an interruption
   int interrupts_ = 0;
   int uncaught_before_ = std::uncaught_exceptions();
   std::jmp_buf way_out_{};

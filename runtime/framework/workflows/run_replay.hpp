@@ -4,6 +4,7 @@
 
 #include "runtime/framework/workflows/run_store.hpp"
 #include "runtime/framework/workflows/step_kinds.hpp"
+#include "runtime/framework/workflows/work_ledger.hpp"
 #include "runtime/framework/workflows/workflow_definition.hpp"
 
 #include <deque>
@@ -24,6 +25,8 @@ struct step_effect {
   outgoing_message message;  ///< without `actor`
   effect_wire::Ticket ticket;
   std::string result_type;
+  effect_wire::Ask how;    ///< of a question or a call, without the ticket
+  std::uint64_t wait = 0;  ///< see effect_wire::StreamPosition
 };
 
 /// Unless it has `stopped` or `thrown`, the run's next state follows from this.
@@ -49,13 +52,20 @@ struct replay_result {
   std::uint64_t compared_bytes = 0;
   std::vector<std::string> lines;                        ///< for the log
   std::vector<workflow_wire::Report::Message> messages;  ///< of an inspection
+  // Of a strict run; see the fields of workflow_wire::Run:
+  std::optional<work_ledger::oversight> failure;  ///< at which it has stopped
+  std::vector<std::uint32_t> finishing;
+  std::vector<std::uint32_t> ignored;
+  std::vector<std::string> discarded_signals;
+  std::optional<std::string> memo;
+  std::string wanted_time_zone;
 };
 
 /// A check also compares the messages of the recorded steps, which a turn does only if the function asks for it. An inspection
 /// returns them, and also takes a run that has ended.
 enum class replay_purpose : std::uint8_t { turn, check, inspection };
 
-/// Writes nothing, and reads all rows before the user's code runs, so that this code cannot catch a failure of the store.
+/// Writes nothing, and reads the run's rows before the user's code runs, so that this code cannot catch a failure of the store.
 /// Invariant: the run goes on only if the function has repeated every recorded step.
 [[nodiscard]] replay_result replay_run(const workflow_definition& flow, std::string_view key,
                                        const run_store& stored, std::uint64_t now_ms, replay_purpose purpose);

@@ -95,6 +95,12 @@ void run_responses::respond(std::uint64_t arrival, const effect_wire::Outcome& o
   }
 }
 
+bool run_responses::has_sender(std::uint64_t arrival) const {
+  const auto signal = effect_rows::parse<workflow_wire::OpenSignal>(
+      store_.map_named(open_signals_map).get(ordered_key(arrival)).value_or(""));
+  return signal.has_client() || signal.has_question();
+}
+
 void run_responses::keep(const std::string& id, const effect_wire::Outcome& outcome) {
   auto& run = store_.run();
   const auto known_rows = store_.map_named(known_signals_map);

@@ -20,6 +20,8 @@ public:
   void open(std::uint64_t arrival, const std::string& type);
   /// Does nothing if that signal has a response.
   void respond(std::uint64_t arrival, const effect_wire::Outcome& outcome);
+  /// Whether a client or an actor gets the response to this signal.
+  [[nodiscard]] bool has_sender(std::uint64_t arrival) const;
   /// Rejects the open signals at the run's end, or at a restart those that it has received.
   void reject_all(workflow_wire::Status end, std::string_view reason);
   void reject_received();

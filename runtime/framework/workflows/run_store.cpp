@@ -46,7 +46,7 @@ std::uint32_t counted_items(const workflow_wire::Step& step, std::uint32_t level
 }
 
 run_store::run_store(const handler_call& call)
-    : call_(call), head_(detail::collection::of_entity(call, detail::collection::kind::value, "run")),
+    : call_(call), head_(detail::collection::of_entity(call, detail::collection::kind::value, run_value)),
       run_(effect_rows::parse<workflow_wire::Run>(head_.get({}).value_or(""))),
       was_stopped_(run_.status() == workflow_wire::STOPPED) {}
 
@@ -177,7 +177,7 @@ void run_store::end_step(workflow_wire::Step& step, std::uint64_t now_ms) {
     outcome = effect_rows::parse<effect_wire::Outcome>(*row);
     rows.erase(number_key(item));
   }
-  if (has_messages(step) && level_of(call_) >= step_digests_level)
+  if (has_messages(step) && level_of(call_) >= step_digests_level && !step.is_repeated())
     for (const auto& item : step.items())
       step.set_digest(step_digest(step.digest(), item.digest()));
   if (step.kind() == workflow_wire::Step::CALL && level_of(call_) >= run_control_level)
@@ -194,6 +194,41 @@ void run_store::end_step(workflow_wire::Step& step, std::uint64_t now_ms) {
   started.ExtractSubrange(static_cast<int>(index), 1, &owned);
   run_.mutable_tail()->mutable_ended()->AddAllocated(owned);
   end_wait_for(step.position(), now_ms);
+}
+
+void run_store::reopen_step(workflow_wire::Step ended, std::uint64_t now_ms) {
+  for (std::int64_t number = 0; const auto& outcome : ended.outcomes()) {
+    auto& item = *ended.add_items();
+    item.set_done(outcome.kind() == effect_wire::Outcome::OK);
+    if (item.done())
+      map_named("outcomes").put(number_key(number), outcome.SerializeAsString());
+    else
+      item.set_again_ms(now_ms);
+    ++number;
+  }
+  if (ended.due_ms() != 0)
+    ended.set_due_ms(now_ms + ended.due_ms() - ended.began_ms());
+  ended.set_began_ms(now_ms);
+  ended.set_is_repeated(true);
+  ended.clear_outcomes();
+  ended.clear_ended_ms();
+  ended.clear_digest();
+  // A later state of a started step replaces the earlier one in the journal.
+  if (ended.is_started()) {
+    auto& started = *run_.mutable_started();
+    *started.Add() = std::move(ended);
+    std::sort(started.pointer_begin(), started.pointer_end(),
+              [](const auto* left, const auto* right) { return left->position() < right->position(); });
+    return;
+  }
+  while (run_.tail().steps().empty()) {
+    auto page = read_pages().back();
+    page.MergeFrom(run_.tail());
+    *run_.mutable_tail() = std::move(page);
+    run_.set_pages(run_.pages() - 1);
+    map_named("pages").erase(number_key(run_.pages()));
+  }
+  *run_.mutable_tail()->mutable_steps()->rbegin() = std::move(ended);
 }
 
 void run_store::end_wait_for(std::uint32_t position, std::uint64_t now_ms) {

@@ -12,6 +12,12 @@ namespace quorate {
 /// How much a new step uses of its run's limit. One that is cancelled before it begins sends nothing.
 [[nodiscard]] std::uint32_t counted_items(const workflow_wire::Step& step, std::uint32_t level);
 
+/// Records in an open step's item what has been sent for it.
+inline void note_sent(workflow_wire::Step::Item& item, const effect_wire::Ticket& ticket) {
+  item.set_digest(ticket.digest());
+  item.set_first_digest(ticket.first_digest());
+}
+
 /// A run is one row, so that a short run's turn has one read and one write. Older steps move to pages, and waiting signals
 /// and the early outcomes of an open step have rows of their own, so that no turn rewrites much.
 /// Invariants: the Run counts its pages, steps, bytes and signals exactly. One index of the actor lists exactly the stopped runs,
@@ -55,6 +61,8 @@ public:
   void add_outcome(workflow_wire::Step& step, int item, effect_wire::Outcome outcome, std::uint64_t now_ms);
   /// Ends an open step, and the wait for it. Items without an outcome have timed out. `step` stays valid.
   void end_step(workflow_wire::Step& step, std::uint64_t now_ms);
+  /// Opens an ended step again, with its failed items due now. \pre `ended` is a copy of a started step or of the last one
+  void reopen_step(workflow_wire::Step ended, std::uint64_t now_ms);
   /// The runs that an open step calls. Empty if it has begun below `run_control_level`.
   [[nodiscard]] workflow_wire::Calls read_calls(std::uint32_t position) const;
   void write_calls(std::uint32_t position, const workflow_wire::Calls& calls);

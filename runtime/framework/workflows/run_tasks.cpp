@@ -2,6 +2,7 @@
 #include "runtime/framework/workflows/run_tasks.hpp"
 
 #include "actors/limits.hpp"
+#include "runtime/framework/host/command_effects.hpp"
 #include "runtime/framework/workflows/run_replay.hpp"
 
 #include <algorithm>
@@ -38,12 +39,6 @@ workflow_wire::Report report_on_task(const workflow_wire::Step* step) {
 
 }  // namespace
 
-Outcome cancelled_outcome() {
-  Outcome outcome;
-  outcome.set_kind(Outcome::CANCELLED);
-  return outcome;
-}
-
 Outcome checked_task_outcome(const Outcome& given, const workflow_wire::Step& step) {
   const auto named = [](const std::string& type) { return type.empty() ? "void" : type; };
   Outcome outcome;
@@ -78,7 +73,7 @@ void fail_attempt(run_store& stored, workflow_wire::Step& step, int item, const 
   if (step.kind() != workflow_wire::Step::PERFORM)
     return state.set_again_ms(now_ms);
   if (step.cancel_requested())
-    return stored.add_outcome(step, item, cancelled_outcome(), now_ms);
+    return stored.add_outcome(step, item, make_outcome(Outcome::CANCELLED), now_ms);
   if (state.attempt() >= step.attempts_max()) {
     Outcome last;
     last.set_kind(Outcome::FAILED);

@@ -9,7 +9,6 @@ namespace quorate {
 /// If a group notices a missing heartbeat later than this, the attempt's timeout begins again, once.
 inline constexpr std::uint64_t heartbeat_lateness_max_ms = 200;
 
-[[nodiscard]] effect_wire::Outcome cancelled_outcome();
 /// Keeps only what a step may record of a worker's report.
 [[nodiscard]] effect_wire::Outcome checked_task_outcome(const effect_wire::Outcome& given,
                                                         const workflow_wire::Step& step);

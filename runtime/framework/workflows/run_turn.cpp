@@ -4,6 +4,7 @@
 #include "actors/limits.hpp"
 #include "actors/wording.hpp"
 #include "runtime/framework/replicated/actor_features.hpp"
+#include "runtime/framework/workflows/run_journal.hpp"
 #include "runtime/framework/workflows/run_tasks.hpp"
 
 #include <algorithm>
@@ -14,8 +15,10 @@ namespace {
 
 using effect_wire::Outcome;
 
-workflow_wire::Caller stored_caller(const caller_info& caller) {
+workflow_wire::Caller stored_caller(command_effects& effects) {
+  const auto caller = effects.caller();
   workflow_wire::Caller stored;
+  stored.set_wait(effects.wait());
   stored.set_kind(static_cast<std::uint32_t>(caller.what));
   if (!caller.name.empty())
     stored.set_name(caller.name);
@@ -47,8 +50,8 @@ workflow_wire::Run run_turn::execute(const workflow_definition& flow, const hand
     throw std::logic_error{"a workflow runs only in a cluster; use quorate::test_cluster"};
   effects->require_workflows();
   if (!call.key)
-    throw rejection{"A message for a workflow needs the key of its run."};
-  if (flow.needs_admin)
+    throw detail::misuse{"A message for a workflow needs the key of its run."};
+  if (flow.is_schedule)
     effects->require_admin("A command for " + quoted(call.actor));
   std::optional<std::string> refused;  // why an effect of the replay has failed
   for (;; effects->undo()) {
@@ -78,20 +81,44 @@ void run_turn::require_run() const {
 
 void run_turn::begin_run(std::string_view input) {
   if (input.size() > limits::run_bytes_max)
-    throw rejection{"The input of a workflow may have 1 MiB."};
+    throw detail::misuse{"The input of a workflow may have 1 MiB."};
   run_.set_started_ms(now_ms_);
-  *run_.mutable_caller() = stored_caller(effects_.caller());
+  *run_.mutable_caller() = stored_caller(effects_);
   progress_.begin_journal(std::string{input});
+}
+
+void run_turn::check_join() const {
+  const auto* letter = effects_.letter();
+  const auto joins = letter != nullptr                         ? letter->ask().joins()
+                     : effects_.envelope()->start_name.empty() ? effect_wire::Ask::SAME_INPUT
+                                                               : effect_wire::Ask::ANY_INPUT;
+  // A retry may repeat the call that has started the run.
+  if (joins == effect_wire::Ask::ANY_INPUT || (letter != nullptr && letter->ask().has_ticket() &&
+                                               run_.call() == called_run_id(letter->ask().ticket(), call_)))
+    return;
+  const auto text =
+      "The workflow " + quoted(call_.actor) + " has a run with the key " + quoted(call_.key.value());
+  if (joins == effect_wire::Ask::NEVER)
+    throw rejection{text + " already."};
+  if (!run_.is_strict() || (run_.restarts() != 0 && run_.input_digest() == 0))
+    return;
+  const auto first =
+      run_.restarts() != 0 ? run_.input_digest() : flow_.digest_of_input(run_journal{store_}.input());
+  if (first != flow_.digest_of_input(call_.message))
+    throw rejection{text + (flow_.is_schedule ? " and another rule. Send change_schedule instead."
+                                              : " and another input. Use another key, or join_existing.")};
 }
 
 bool run_turn::start() {
   if (is_new())
     begin_run(call_.message);
+  else
+    check_join();
   auto waiter = effects_.defer_answer();
   if (!waiter)
     return is_new();
   if (waiter->to().SerializeAsString() == waiter->from().SerializeAsString())
-    throw rejection{"A run cannot call its own key, because it would wait for itself."};
+    throw detail::misuse{"A run cannot call its own key, because it would wait for itself."};
   if (has_ended(run_)) {
     progress_.answer_waiter(std::move(*waiter));
     return false;
@@ -101,7 +128,7 @@ bool run_turn::start() {
       std::remove_if(waiters.begin(), waiters.end(), [&](const auto& old) { return replaces(*waiter, old); }),
       waiters.end());
   if (waiters.size() >= limits::run_waiters_max)
-    throw rejection{"100 other runs wait for this run already."};
+    throw detail::misuse{"100 other runs wait for this run already."};
   *run_.add_waiters() = std::move(*waiter);
   return true;
 }
@@ -140,14 +167,14 @@ bool run_turn::signal(const std::string& type) {
   if (has_ended(run_))
     throw rejection{"The run has ended, and takes no more signals."};
   if (call_.message.size() > limits::outcome_bytes_max)
-    throw rejection{"A signal may have 64 KiB."};
+    throw detail::misuse{"A signal may have 64 KiB."};
   auto* step = store_.open_step();
   if (step != nullptr && step->kind() == workflow_wire::Step::RECEIVE &&
       std::ranges::count(step->types(), type) > 0) {
     Outcome received;
     received.set_type(type);
     received.set_body(std::string{call_.message});
-    *step->mutable_caller() = stored_caller(effects_.caller());
+    *step->mutable_caller() = stored_caller(effects_);
     if (is_awaited) {
       step->set_signal(store_.next_arrival());
       responses_.open(step->signal(), type);
@@ -157,11 +184,11 @@ bool run_turn::signal(const std::string& type) {
   }
   if (run_.signals() >= limits::run_signals_max ||
       run_.signal_bytes() + call_.message.size() > limits::run_bytes_max)
-    throw rejection{"At most 1,000 signals, of 1 MiB in all, may wait for a run."};
+    throw detail::misuse{"At most 1,000 signals, of 1 MiB in all, may wait for a run."};
   workflow_wire::Signal early;
   early.set_type(type);
   early.set_body(std::string{call_.message});
-  *early.mutable_caller() = stored_caller(effects_.caller());
+  *early.mutable_caller() = stored_caller(effects_);
   early.set_is_awaited(is_awaited);
   const auto arrival = store_.next_arrival();
   if (is_awaited)
@@ -170,10 +197,26 @@ bool run_turn::signal(const std::string& type) {
   return true;
 }
 
+void run_turn::check_late_answer(const effect_wire::Answer& given) const {
+  const auto& ticket = given.ticket();
+  if (!given.outcome().has_effect() ||
+      (ticket.run() == run_.id() && std::ranges::contains(run_.ignored(), ticket.step())))
+    return;
+  const auto& target = effects_.letter()->from();
+  throw rejection{
+      "The question or call of step " + std::to_string(ticket.step() + 1) + " has taken effect in " +
+      describe_entity(target.actor(),
+                      target.has_key() ? std::optional<std::string_view>{target.key()} : std::nullopt, {}) +
+      ", but the run had stopped waiting for it. Undo that if necessary, and delete this dead letter."};
+}
+
 bool run_turn::answer(const effect_wire::Answer& given, bool from_worker) {
   const auto& ticket = given.ticket();
-  if (store_.open_item(ticket) == nullptr)
+  if (store_.open_item(ticket) == nullptr) {
+    if (!from_worker)
+      check_late_answer(given);
     return false;
+  }
   auto& step = *store_.open_step_at(ticket.step());
   const auto item = static_cast<int>(ticket.item());
   const auto is_task = step.kind() == workflow_wire::Step::PERFORM;
@@ -186,9 +229,11 @@ bool run_turn::answer(const effect_wire::Answer& given, bool from_worker) {
   effects_.allow_overflow();
   auto outcome = is_task ? checked_task_outcome(given.outcome(), step) : given.outcome();
   if (is_task && step.cancel_requested() && outcome.kind() == Outcome::REJECTED)
-    outcome = cancelled_outcome();
+    outcome = make_outcome(Outcome::CANCELLED);
   if (outcome.kind() != Outcome::FAILED) {
+    outcome.clear_has_effect();
     store_.add_outcome(step, item, std::move(outcome), now_ms_);
+    progress_.end_cancelled_call(step);
     return true;
   }
   // A worker may report one attempt twice.
@@ -210,10 +255,12 @@ bool run_turn::heartbeat(const workflow_wire::Extension::Heartbeat& beat, workfl
 bool run_turn::wake() {
   if (store_.exists() && has_ended(run_)) {
     detail::collection::clear_entity(call_);
+    if (level_of(call_) >= strict_runs_level)
+      effects_.end_entity(call_);
     return false;
   }
   run_.clear_wake_ms();
-  return store_.exists();
+  return progress_.retries_itself() ? retry({}) : store_.exists();
 }
 
 bool run_turn::cancel(const workflow_wire::Control& request) {
@@ -221,6 +268,8 @@ bool run_turn::cancel(const workflow_wire::Control& request) {
   if (has_ended(run_) || run_.cancel_requested())
     return false;
   run_.set_cancel_requested(true);
+  // A restart that waits for started work now ends the run instead.
+  run_.clear_finishing();
   run_.set_cancel_reason(request.reason().substr(0, limits::run_text_bytes_max));
   if (run_.status() == workflow_wire::STOPPED && run_.is_at_limit()) {
     run_.set_status(workflow_wire::RUNNING);
@@ -267,6 +316,7 @@ bool run_turn::erase() {
     throw rejection{"The run has not ended, so it cannot be erased. Cancel or terminate it first."};
   progress_.cancel_timer();
   detail::collection::clear_entity(call_);
+  effects_.erase_traces(call_);
   return false;
 }
 
@@ -279,14 +329,18 @@ bool run_turn::leave(const workflow_wire::Extension::Leave& request) {
   };
   auto& waiters = *run_.mutable_waiters();
   const auto cancels = request.cancel() && run_.call() == call_id;
-  if (const auto waiter = std::ranges::find_if(waiters, is_leaving);
-      waiter != waiters.end() && request.stays()) {
-    set_answer(*waiter, effect_rows::parse<effect_wire::Answer>(waiter->body()).ticket(), Outcome::CANCELLED,
-               {});
-    if (!cancels)
+  auto stays = cancels && request.stays();
+  if (const auto waiter = std::ranges::find_if(waiters, is_leaving); waiter != waiters.end()) {
+    auto waiting = effect_rows::parse<effect_wire::Answer>(waiter->body());
+    // The caller must learn if the run completes in spite of the cancellation.
+    stays = stays || (cancels && waiting.outcome().has_effect());
+    auto cancelled = make_outcome(Outcome::CANCELLED);
+    cancelled.set_has_effect(cancels && waiting.outcome().has_effect());
+    set_answer(*waiter, waiting.ticket(), std::move(cancelled));
+    if (request.stays() && !cancels)
       effects_.post(*waiter);
   }
-  if (!cancels || !request.stays())
+  if (!stays)
     waiters.erase(std::remove_if(waiters.begin(), waiters.end(), is_leaving), waiters.end());
   if (cancels) {
     workflow_wire::Control control;

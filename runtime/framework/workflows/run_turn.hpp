@@ -37,6 +37,10 @@ private:
 
   void require_run() const;
   void begin_run(std::string_view input);
+  /// Throws unless the turn's input may join the run that the key has.
+  void check_join() const;
+  /// Throws if the outcome of a question or a call that the run has stopped waiting for must become a dead letter.
+  void check_late_answer(const effect_wire::Answer& given) const;
   /// Starts the run if the signal's command asks for that.
   void start_for_signal();
 

@@ -10,6 +10,7 @@
 #include <charconv>
 #include <chrono>
 #include <map>
+#include <ranges>
 #include <vector>
 
 namespace quorate {
@@ -116,9 +117,9 @@ schedule_times schedule_times::cron(std::string_view expression) {
   if (words.size() == 1 && shortcuts.contains(words.front()))
     words = split_text(shortcuts.at(words.front()), " ");
   if (words.size() != cron_fields.size())
-    throw rejection{"A cron expression has five fields, without seconds or a time zone: minute, hour, day of "
-                    "the month, month "
-                    "and day of the week. Or it is @hourly, @daily, @weekly, @monthly or @yearly."};
+    throw rejection{
+        "A cron expression has five fields, without seconds: minute, hour, day of the month, month "
+        "and day of the week. Or it is @hourly, @daily, @weekly, @monthly or @yearly."};
   schedule_times times;
   for (std::size_t index = 0;
        auto* values : {&times.minutes_, &times.hours_, &times.days_, &times.months_, &times.weekdays_}) {
@@ -154,14 +155,63 @@ std::int64_t schedule_times::search(std::int64_t minute, int direction) const {
   }
 }
 
+std::size_t schedule_times::period_at(std::int64_t time_ms) const {
+  const auto next = std::ranges::upper_bound(periods_, time_ms, {}, &period::begin_ms);
+  return static_cast<std::size_t>(std::max<std::ptrdiff_t>(next - periods_.begin() - 1, 0));
+}
+
+std::int64_t schedule_times::offset_at(std::int64_t time_ms) const {
+  return periods_.empty() ? 0 : periods_[period_at(time_ms)].offset_ms;
+}
+
+std::int64_t schedule_times::after_in_zone(std::int64_t time_ms) const {
+  const auto has_fixed_hours = hours_.count() < 24;
+  for (auto index = period_at(time_ms);; ++index) {
+    const auto [begin_ms, offset_ms] = periods_[index];
+    auto from_ms = time_ms;
+    if (index > 0) {
+      const auto repeated_ms = has_fixed_hours ? periods_[index - 1].offset_ms - offset_ms : 0;
+      from_ms = std::max(from_ms, begin_ms + std::max<std::int64_t>(repeated_ms, 0) - 1);
+    }
+    const auto found_ms = search(floor_divide(from_ms + offset_ms, minute_ms) + 1, 1) * minute_ms - offset_ms;
+    if (index + 1 == periods_.size() || found_ms < periods_[index + 1].begin_ms)
+      return found_ms;
+    if (const auto& next = periods_[index + 1];
+        has_fixed_hours && found_ms < next.begin_ms + next.offset_ms - offset_ms)
+      return next.begin_ms;
+  }
+}
+
 std::int64_t schedule_times::after(std::int64_t time_ms) const {
-  return interval_ms_ != 0 ? up_to(time_ms) + interval_ms_
-                           : search(floor_divide(time_ms, minute_ms) + 1, 1) * minute_ms;
+  if (interval_ms_ != 0)
+    return up_to(time_ms) + interval_ms_;
+  return periods_.empty() ? search(floor_divide(time_ms, minute_ms) + 1, 1) * minute_ms
+                          : after_in_zone(time_ms);
 }
 
 std::int64_t schedule_times::up_to(std::int64_t time_ms) const {
-  return interval_ms_ != 0 ? floor_divide(time_ms, interval_ms_) * interval_ms_
-                           : search(floor_divide(time_ms, minute_ms), -1) * minute_ms;
+  if (interval_ms_ != 0)
+    return floor_divide(time_ms, interval_ms_) * interval_ms_;
+  if (periods_.empty())
+    return search(floor_divide(time_ms, minute_ms), -1) * minute_ms;
+  // By bisection, so that it cannot disagree with `after`.
+  auto span_ms = minute_ms;
+  while (after(time_ms - span_ms) > time_ms)
+    span_ms *= 2;
+  const auto earlier = std::views::iota(time_ms - span_ms, time_ms + 1);
+  return *std::ranges::partition_point(earlier,
+                                       [&](std::int64_t from_ms) { return after(from_ms) <= time_ms; });
+}
+
+std::uint64_t schedule_times::count(std::int64_t from_ms, std::int64_t to_ms) const {
+  constexpr std::uint64_t counted_max = 100'000;
+  if (interval_ms_ != 0)
+    return static_cast<std::uint64_t>(std::max<std::int64_t>(up_to(to_ms) - up_to(from_ms), 0) /
+                                      interval_ms_);
+  std::uint64_t found = 0;
+  for (auto time_ms = after(from_ms); time_ms <= to_ms && found < counted_max; time_ms = after(time_ms))
+    ++found;
+  return found;
 }
 
 std::string utc_text(std::int64_t time_ms) {

@@ -9,7 +9,7 @@ namespace {
 
 /// Returns what in the step needs `run_control_level`, or null.
 const char* later_feature_of(const step_request& wanted) {
-  if (wanted.cancels_abandoned)
+  if (wanted.cancels_abandoned.value_or(false))
     return "call_options::cancel_abandoned";
   if (wanted.heartbeat_ms)
     return "task_options::heartbeat_timeout";

@@ -44,7 +44,17 @@ void add_extension(message_handler& carrier, workflow_wire::Extension::WhatCase 
 }
 
 std::string encoded_report(workflow_wire::Run run, const handler_call& call) {
-  return report_of(call.key.value(), std::move(run), effects_of(call).now_ms()).SerializeAsString();
+  auto& effects = dynamic_cast<command_effects&>(effects_of(call));
+  auto report = report_of(call.key.value(), std::move(run), effects.now_ms());
+  // A command does not know whether its sender may read the key.
+  if (level_of(call) >= strict_runs_level && effects.is_restricted()) {
+    workflow_wire::Run bare;
+    bare.set_status(report.run().status());
+    bare.set_cancel_requested(report.run().cancel_requested());
+    hide_steps(report);
+    *report.mutable_run() = std::move(bare);
+  }
+  return report.SerializeAsString();
 }
 
 }  // namespace
@@ -75,6 +85,7 @@ void add_workflow_handlers(replicated_actor& actor, const std::shared_ptr<const 
   using workflow_wire::Extension;
   namespace names = workflow_messages;
   actor.workflow = flow;
+  std::ranges::find(actor.handlers, flow->input_type, &message_handler::name)->starts_run = true;
   std::ranges::move(workflow_split_rules(), std::back_inserter(actor.splits));
   const auto control = [flow](bool (run_turn::*record)(const Control&)) {
     return [flow, record](const Control& request, const handler_call& call) {

@@ -23,6 +23,9 @@ enum class step_kind : std::uint8_t {
   respond
 };
 
+/// When a start accepts the run that its key has already. The numbers are those of effect_wire::Ask::Existing.
+enum class run_join : std::uint8_t { same_input, any_input, never };
+
 /// Among the subjects of a wait, it stands for a signal of the next type.
 inline constexpr std::int32_t signal_subject = -1;
 
@@ -39,13 +42,28 @@ struct step_request {
   bool is_absolute = false;  ///< `timeout_ms` counts from 1970
   std::uint32_t attempts_max = 0;
   double pause_ms = 0;
-  bool cancels_abandoned = false;
+  std::optional<bool> cancels_abandoned = {};  ///< by default, if the run is strict
+  run_join joins = run_join::same_input;
   std::optional<double> heartbeat_ms = {};
   bool is_started = false;
   std::span<const std::int32_t> subjects = {};
   // Of a response:
   std::optional<std::uint64_t> signal = {};
   bool rejects = false;
+};
+
+/// What the function has done with the failures of one step. The step's results share it.
+struct step_failure {
+  std::uint32_t position = 0;
+  bool is_examined = false;
+  bool is_ignored = false;
+};
+
+/// Thrown by `step_result::value` for a task that has used up its attempts. If it leaves `run`, the run stops.
+class task_failure : public rejection {
+public:
+  task_failure(const std::string& reason, std::uint32_t step) : rejection(reason), position(step) {}
+  std::uint32_t position;
 };
 
 /// The views are valid until `run` ends.
@@ -57,6 +75,8 @@ struct step_outcome {
   bool cancelled = false;
   /// The position of a started step, the winner of a wait, or the arrival of an awaited signal.
   std::optional<std::uint64_t> number = {};
+  bool is_exhausted = false;                   ///< a task has used up its attempts
+  std::shared_ptr<step_failure> failure = {};  ///< unless it has succeeded, in a strict run
 };
 
 /// One execution of a workflow's `run`. See `flow` for the functions. Those that leave `run` throw a private type.
@@ -69,7 +89,7 @@ public:
   /// Returns the outcomes of the step that has thrown `cancelled`. Empty if there is none, or it had not begun.
   [[nodiscard]] virtual std::vector<step_outcome> interrupted_outcomes() const = 0;
   /// \pre a wait for this started step has returned
-  [[nodiscard]] virtual step_outcome started_outcome(std::int32_t position) const = 0;
+  [[nodiscard]] virtual step_outcome started_outcome(std::int32_t position) = 0;
   [[noreturn]] virtual void restart(const std::string& type, std::string input) = 0;
   /// Stops the run, because the last outcome cannot be decoded.
   [[noreturn]] virtual void refuse_outcome() = 0;
@@ -77,6 +97,7 @@ public:
   virtual void set_status_value(std::string type, std::string encoded) = 0;
   virtual void set_retention(double time_ms) = 0;
   virtual void require_same_messages() = 0;
+  virtual void discard_signals(std::string type) = 0;
   virtual void log(std::string text) = 0;
 
   [[nodiscard]] virtual bool is_past_journal() const = 0;
@@ -86,6 +107,13 @@ public:
   [[nodiscard]] virtual std::int64_t now_ms() const = 0;
   [[nodiscard]] virtual caller_info caller() const = 0;
   [[nodiscard]] virtual prng& random() = 0;
+
+  // For schedules:
+  /// Bytes that outlive a restart. Nothing below feature level 10.
+  [[nodiscard]] virtual std::optional<std::string_view> memo() const = 0;
+  virtual void set_memo(std::string bytes) = 0;
+  /// Returns the group's encoded effect_wire::TimeZone, or asks the nodes for it. Replays may get different results.
+  [[nodiscard]] virtual std::optional<std::string> time_zone(const std::string& name) = 0;
 };
 
 /// Thrown by a step of a workflow that a client has cancelled. It does not derive from std::exception, so that only a
@@ -103,9 +131,10 @@ struct workflow_definition {
   /// Returns the key of an encoded input, or nothing if it is malformed.
   std::function<std::optional<std::string>(std::string_view input)> key_of_input = {};
   std::map<std::string, std::string> response_types = {};  ///< of the awaited signals; empty: void
-  bool needs_admin = false;                                ///< for every command of a client
-  bool accepts_changed_messages =
-      false;  ///< as a schedule does, whose class has no version that its user could raise
+  /// Its commands need `admin`, its steps may get other targets and messages, and it retries itself when it has stopped.
+  bool is_schedule = false;
+  /// Returns a hash of an encoded input that does not depend on how its sender encodes defaults. Nothing if it is malformed.
+  std::optional<std::uint64_t> (*digest_of_input)(std::string_view input) = nullptr;
   /// Whether this program knows all fields and values of an encoded input.
   bool (*knows_input)(std::string_view input) = nullptr;
 };

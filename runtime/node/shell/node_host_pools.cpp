@@ -35,6 +35,14 @@ void node_host::attach_pools(node_host_setup& setup) {
     const auto rules = access ? access->rules() : nullptr;
     return rules && rules->judged() && !rules->recognize(principal);
   };
+  own.may_see_failures = [access = setup.access](const std::string& principal) {
+    const auto rules = access ? access->rules() : nullptr;
+    const auto who = rules ? rules->recognize(principal) : std::nullopt;
+    return !rules || !rules->judged() || (who && rules->is_admin(*who));
+  };
+  own.level = [access = setup.access] {
+    return access && access->setup().level ? access->setup().level() : UINT32_MAX;
+  };
   own.connect = [this, session,
                  seeds = prng{setup.seed + (own_.boot.value << 32U) + (own_.node.value << 16U)}](
                     const std::string& principal) mutable {

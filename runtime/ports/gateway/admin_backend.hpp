@@ -9,6 +9,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace quorate {
 
@@ -21,6 +22,12 @@ struct log_request {
   std::string level;
   std::string area = {};    ///< the first word of a line; empty: all
   std::uint32_t for_s = 0;  ///< 0: until it is changed again
+};
+
+/// How far a node has got with removing erased data from its files.
+struct purge_progress {
+  std::string obstacle;                ///< what it waits for, or is doing; empty once it is done
+  std::vector<std::string> kept = {};  ///< the copies in its data directory that a purge leaves alone
 };
 
 /// Reconfiguration, backup and settings. The caller checks permissions. Thread-safe, and no function blocks.
@@ -55,6 +62,8 @@ public:
   [[nodiscard]] virtual std::string log_levels() const = 0;
   /// Passes the request to this node's replicas, and returns at once.
   virtual void repair_programs(const program_request& /*request*/) {}
+  /// Begins the purge with this ID, unless that or a later one has begun. Returns nothing if the node has no files.
+  [[nodiscard]] virtual std::optional<purge_progress> purge(std::uint64_t /*id*/) { return std::nullopt; }
 };
 
 }  // namespace quorate

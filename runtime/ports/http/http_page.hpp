@@ -71,6 +71,8 @@ struct stream_wish {
   shard_selector shards = {};    ///< of a stream in a keyspace; `shard` is set for both scopes
   std::string routing_key = {};  ///< see feed_subscribe::key
   key_filter only_key = {};      ///< if set, the page must heed feed_row::follows_skipped
+  std::uint64_t wait = 0;        ///< see effect_wire::StreamPosition
+  bool shows_tasks = false;      ///< also if it selects one key of a workflow
 };
 
 /// Gets a successful response to a query. Returns the body of a further query, or nothing if it was the last.

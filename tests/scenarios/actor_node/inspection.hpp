@@ -62,7 +62,7 @@ struct delivery {
   }
 
   [[nodiscard]] std::string run(const Shelve& book, quorate::flow& flow) const {
-    flow.ask<shelves>("shelves", book);
+    flow.ask<shelves>("shelves", book).value();
     return *flow.perform<std::string>(Dust{book.shelf});
   }
 };

@@ -129,6 +129,10 @@ struct accounts {
            {step::refunded, std::string{rows.key()}, m.message.account, m.message.id, 0, 0, m.rejected()},
            m.message.amount);
   }
+  void on(const handler_failed<Credit>& m, state& rows) const {
+    record(rows, {step::refunded, std::string{rows.key()}, m.message.account, m.message.id},
+           m.message.amount);
+  }
   void on(const Hold& m, state& rows) const {
     const auto due = rows.now() + std::chrono::milliseconds{m.delay_ms};
     rows.schedule(m.name, due, Expire{m, due.time_since_epoch().count()});

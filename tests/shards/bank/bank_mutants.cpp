@@ -273,8 +273,10 @@ void upgrades_without_versions(bank_options& how) {
 void returns_as_rejection(effects& out, const role_identity&) {
   change_deliveries(out, [](token, Request& request) {
     for (auto& letter : *request.mutable_deliver()->mutable_letters())
-      if (letter.returned())
+      if (letter.returned()) {
+        letter.set_type(undelivered_name(message_name<Credit>()));
         letter.set_body(encode_returned({"refused", decode_returned(letter.body()).message}));
+      }
   });
 }
 

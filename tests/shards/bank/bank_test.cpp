@@ -118,6 +118,25 @@ TEST_CASE("the bank's auctions keep their invariants under every fault") {
     CHECK_MESSAGE(reached["auctions: " + event] > 0, "no seed reaches this: " << event);
 }
 
+TEST_CASE("the bank's careless runs drop nothing under any fault") {
+  if (is_replay())
+    return;
+  const bank_options how{.workflows = true, .errands = true};
+  const auto any_at_newest_level = [](std::uint64_t seed) {
+    auto plan = any_faults(seed, protocol_of(seed).name);
+    plan.level = scenario{}.level;
+    return plan;
+  };
+  auto reached = explore_bank(4, any_at_newest_level, how);
+  for (const auto& [event, count] : explore_bank(4, unsteady, how))
+    reached[event] += count;
+  if (run_options_of_environment().counted)
+    return;
+  for (const std::string check :
+       {"failed steps", "open work", "unread signals", "cancelled calls", "late effects"})
+    CHECK_MESSAGE(reached["errands: " + check] > 0, "no seed reaches this: " << check);
+}
+
 TEST_CASE("the bank's runs follow their histories when a shard is restored") {
   if (!is_replay())
     CHECK(explore_bank(3, restored_shard, {.workflows = true})["shards: a shard is restored"] > 0);
@@ -153,7 +172,8 @@ TEST_CASE("every mutant of the bank is caught") {
       how = {.late_holds = how.late_holds,
              .upgrades = how.upgrades,
              .workflows = how.workflows,
-             .auctions = how.auctions};
+             .auctions = how.auctions,
+             .errands = how.errands};
       const auto sound = run_bank(mutant.shape(last), protocol_of(last), how);
       CHECK_MESSAGE(sound.ok, sound.failure);
     }

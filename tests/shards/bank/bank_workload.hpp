@@ -19,6 +19,8 @@ struct bank_options {
   bool workflows = false;
   /// With `workflows`, the keyspace runs auctions instead of payments.
   bool auctions = false;
+  /// Likewise for errands.
+  bool errands = false;
   /// With `workflows`, changes each actor of each replica.
   std::function<void(replicated_actor&)> damage_actor = {};
   /// Without them, the actors cannot write in a keyspace from level 10.

@@ -171,10 +171,9 @@ struct ledger {
     note_answer(rows, m.question.head, outcome::ok, m.response);
   }
   void on(const undelivered<Book>& m, state& rows) const {
-    const auto& head = m.message.head;
-    note_answer(rows, head, m.rejected() ? outcome::rejected : outcome::failed, 0);
-    book(rows, head.id - slot::first_credit + slot::refund, m.message.amount, true);
+    take_back(rows, m.message, m.rejected() ? outcome::rejected : outcome::failed);
   }
+  void on(const handler_failed<Book>& m, state& rows) const { take_back(rows, m.message, outcome::failed); }
   void on(const undelivered<Quote>& m, state& rows) const {
     note_answer(rows, m.message.head, outcome::failed, 0);
   }
@@ -188,6 +187,11 @@ private:
     const auto response = id * details + detail_of::booked + count.get_or() % (details - detail_of::booked);
     rows.publish(Note{fact::booked, id, outcome::ok, response, {}, amount, 0, has_right_caller});
     return response;
+  }
+
+  static void take_back(state& rows, const Book& failed, outcome how) {
+    note_answer(rows, failed.head, how, 0);
+    book(rows, failed.head.id - slot::first_credit + slot::refund, failed.amount, true);
   }
 
   static void note_answer(state& rows, const Question& head, outcome how, std::int64_t response) {

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tests/shards/bank/payments_audit.hpp"
 
+#include "runtime/access/workflow_message_names.hpp"
+#include "tests/shards/bank/errands.hpp"
+
 #include <map>
 #include <set>
 
@@ -141,8 +144,9 @@ private:
     if (note.how == outcome::timed_out && note.time_ms < note.due_ms)
       result_.fail("timers", label(note) + " has timed out early");
     // In a paused group, a step can end before a cancellation and be noted after it.
+    // A call that passes the cancellation on returns the result of a run that has ended before it.
     if (scope_.is_whole && open.is_cancel_requested && note.what >= fact::received &&
-        note.what <= fact::reviewed)
+        note.what <= (cancels_review(note.id) ? fact::performed : fact::reviewed))
       result_.fail("cancellations", label(note) + " has not been interrupted");
     if (note.what == fact::interrupted && !open.is_cancel_requested)
       result_.fail("cancellations", label(note) + " was never requested");
@@ -257,9 +261,18 @@ void audit_group(const group_notes& group, const std::function<key_model&(const 
   }
   if (balance != group.balance)
     result.fail("money", "a group's balance is not the sum of its bookings");
-  // A signal is rejected if its key has no run.
+}
+
+void audit_dead_letters(const group_notes& group, audit_scope scope, verdict& result) {
+  const auto is_terminated = [&](const std::string& key) {
+    return std::ranges::any_of(group.notes, [&](const dated_note& note) {
+      return note.what == fact::terminate_requested && note.key == key;
+    });
+  };
+  // A signal is rejected if its key has no run, and a terminated run misses the answers to its questions.
   for (const auto& letter : group.dead.letters())
-    if (letter.type() != message_name<Approve>())
+    if (letter.type() != message_name<Approve>() && letter.to().actor() != errand_name &&
+        (letter.type() != workflow_messages::answer || (scope.is_whole && !is_terminated(letter.to().key()))))
       result.fail("questions", "there is a dead letter of the type " + letter.type());
 }
 
@@ -293,6 +306,8 @@ void audit_payments(std::span<const group_notes> groups, audit_scope scope, verd
         result.fail("money",
                     "the bookings of " + std::to_string(round) + " add up to " + std::to_string(sums[round]));
   }
+  for (const auto& group : groups)
+    audit_dead_letters(group, scope, result);
   for (const auto& [key, model] : models)
     model.audit_final_state(key, stored[key]);
 }

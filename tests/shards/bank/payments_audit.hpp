@@ -23,6 +23,7 @@ struct dated_note : Note {
 struct group_notes {
   std::vector<dated_note> notes;  ///< in the order of their events
   std::vector<dated_note> auction_notes;
+  std::vector<dated_note> errand_notes;
   std::int64_t balance = 0;
   workflow_wire::Listing payments;
   workflow_wire::Listing reviews;

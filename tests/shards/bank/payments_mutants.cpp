@@ -4,6 +4,7 @@
 #include "runtime/framework/effects/effect_rows.hpp"
 #include "runtime/framework/effects/workflow_requests.hpp"
 #include "tests/shards/bank/bank_shapes.hpp"
+#include "tests/shards/bank/errands.hpp"
 #include "tests/shards/bank/handler_defects.hpp"
 
 namespace quorate::testing::bank::payments {
@@ -108,6 +109,24 @@ void leaving_ignores_the_option(handling& next) {
   next.message = encode_extension(request);
 }
 
+template <chore Which>
+void follows_earlier_rules(handling& next) {
+  if (next.call.actor == errand_name && next.handler.name == workflow_messages::wake &&
+      !is_extension(next.message) && chore_of(std::string{next.call.key.value()}) == Which)
+    next.edit_run([](run_store& stored) { stored.run().set_is_strict(false); });
+}
+
+void all_inputs_are_equal(handling& next) {
+  if (next.handler.name == message_name<Errand>())
+    next.message = encode_value(Errand{std::string{next.call.key.value()}});
+}
+
+template <void (*Defect)(handling&)>
+void in_errands(bank_options& how) {
+  in_handlers<Defect>(how);
+  how.errands = true;
+}
+
 /// From level 10, a run whose version changes stops by itself, before the checker sees it.
 scenario rolling_restart_at_level_9(std::uint64_t seed) {
   auto plan = rolling_restart(seed);
@@ -133,6 +152,17 @@ constexpr bank_mutant all_payment_mutants[] = {
     {"a caller never leaves", "called runs", in_handlers<caller_never_leaves>, busy},
     {"every abandoned run is cancelled", "called runs", in_handlers<leaving_ignores_the_option<true>>, busy},
     {"no abandoned run is cancelled", "called runs", in_handlers<leaving_ignores_the_option<false>>, busy},
+    {"a run goes on after a dropped failure", "failed steps",
+     in_errands<follows_earlier_rules<chore::drops_failure>>, busy},
+    {"a run ends with a call open", "open work", in_errands<follows_earlier_rules<chore::leaves_call_open>>,
+     busy},
+    {"unread signals vanish", "unread signals", in_errands<follows_earlier_rules<chore::leaves_signals>>,
+     busy},
+    {"a called run misses a cancellation", "cancelled calls",
+     in_errands<follows_earlier_rules<chore::calls_for_long>>, busy},
+    {"a late answer is dropped", "late effects", in_errands<follows_earlier_rules<chore::asks_hastily>>,
+     busy},
+    {"a start joins another input", "inputs", in_errands<all_inputs_are_equal>, busy},
 };
 
 }  // namespace

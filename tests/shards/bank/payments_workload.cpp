@@ -11,6 +11,8 @@
 #include "runtime/state/store_keys.hpp"
 #include "tests/shards/bank/auctions_audit.hpp"
 #include "tests/shards/bank/auctions_workload.hpp"
+#include "tests/shards/bank/errands.hpp"
+#include "tests/shards/bank/errands_audit.hpp"
 
 #include <algorithm>
 
@@ -24,6 +26,8 @@ namespace names = workflow_messages;
 std::optional<Note> note_for(std::string_view type, std::string_view message) {
   if (type == message_name<Payment>())
     return Note{fact::started, decode_value<Payment>(message).value_or(Payment{}).id};
+  if (type == message_name<Errand>())
+    return Note{fact::started, decode_value<Errand>(message).value_or(Errand{}).variant};
   if (type == message_name<Approve>())
     return Note{fact::signalled, decode_value<Approve>(message).value_or(Approve{}).id};
   if (type == names::task_done) {
@@ -63,7 +67,12 @@ void note_messages(replicated_actor& actor) {
         note->is_abandoned = note->what == fact::reported && is_abandoned(call);
         effects_of(call).publish(call, {message_name<Note>(), encode_value(*note)});
       }
-      return proceed(call);
+      auto response = proceed(call);
+      // The audit needs the notes of erased runs.
+      if (type == names::terminate && is_extension(call.message))
+        call.writable->erase(
+            std::string{effect_rows::erasure_mark}.append(call.actor).append("/").append(call.key.value()));
+      return response;
     };
 }
 
@@ -75,6 +84,7 @@ std::unique_ptr<state_machine> payments_machine(std::uint32_t version = 1,
                                        make_workflow<review>(std::string{review_name}),
                                        make_workflow<review>(std::string{appraisal_name}),
                                        make_workflow<auction>(std::string{auction_name}),
+                                       make_workflow<errand>(std::string{errand_name}),
                                        make_workflow<payment>(std::string{payment_name})};
   if (has_split_rules)
     actors[0].splits = actors[1].splits = bank_split_rules();
@@ -84,6 +94,7 @@ std::unique_ptr<state_machine> payments_machine(std::uint32_t version = 1,
       damage(actor);
   }
   note_auction_messages(*std::ranges::find(actors, auction_name, &replicated_actor::name));
+  note_messages(*std::ranges::find(actors, errand_name, &replicated_actor::name));
   note_messages(actors.back());
   return actor_machine(std::move(actors))();
 }
@@ -138,7 +149,9 @@ group_notes read_notes(bool central, const store_view& machine_rows) {
                const auto event = effect_rows::parse<effect_wire::Event>(row);
                const auto& actor = event.from().actor();
                if (event.has_from() && actor != review_name && actor != appraisal_name)
-                 (actor == auction_name ? group.auction_notes : group.notes)
+                 (actor == auction_name  ? group.auction_notes
+                  : actor == errand_name ? group.errand_notes
+                                         : group.notes)
                      .push_back({note_in(event), event.from().key(), actor == payment_name,
                                  static_cast<std::int64_t>(event.time_ms())});
                return true;
@@ -228,6 +241,8 @@ public:
                               draw(random, 1, 1'000), random.chance(30) ? draw(random, 1, 200) : 0});
     if (shared_.how.auctions && !central_)
       return call_for(auctions_.next(random, id, shared_.tasks));
+    if (shared_.how.errands && !central_)
+      return call_for(errand_request(random, id));
     // With few keys, runs follow each other closely.
     const auto key = "p" + std::to_string(random.below(8));
     if (kind < 15 || central_)
@@ -277,6 +292,17 @@ private:
     return input;
   }
 
+  /// Most requests are for one of the latest keys.
+  [[nodiscard]] actor_request errand_request(prng& random, std::int64_t id) {
+    errands_ += random.chance(30) ? 1U : 0U;
+    const auto key = std::to_string(errands_ + random.below(chores_of_clients));
+    if (chore_of(key) == chore::leaves_signals && random.chance(60))
+      return encode_request<workflow<errand>>(errand_name, Approve{key, {}, id});
+    if (chore_of(key) == chore::calls_for_long && random.chance(50))
+      return workflow_request(errand_name, names::cancel, key, workflow_wire::Control{});
+    return encode_request<workflow<errand>>(errand_name, Errand{key, draw(random, 0, 1)});
+  }
+
   /// The worker handles the next attempt, or one of the last ones again. Each report has another result.
   [[nodiscard]] client_call report_task(prng& random, std::int64_t id) {
     const auto& tasks = shared_.tasks;
@@ -299,6 +325,7 @@ private:
   shared_state& shared_;
   bool central_ = true;
   std::size_t next_task_ = 0;
+  std::uint64_t errands_ = 0;
   auction_clients auctions_;
 };
 
@@ -308,6 +335,7 @@ void join_shards(std::vector<group_notes>& groups) {
     auto& into = groups[groups.size() - 2];
     std::ranges::move(groups.back().notes, std::back_inserter(into.notes));
     std::ranges::move(groups.back().auction_notes, std::back_inserter(into.auction_notes));
+    std::ranges::move(groups.back().errand_notes, std::back_inserter(into.errand_notes));
     into.balance += groups.back().balance;
     into.payments.MergeFrom(groups.back().payments);
     into.dead.MergeFrom(groups.back().dead);
@@ -382,6 +410,8 @@ report run_payments(const scenario& plan, const protocol& ordering, bank_options
                           lacks(fault_kind::calendar_ahead) && lacks(fault_kind::calendar_behind)};
   audit_payments(shared.groups, scope, result);
   audit_auctions(shared.groups, scope, result);
+  if (scope.is_whole)
+    seen.rare.merge(audit_errands(shared.groups, result));
   count_notes(shared.groups, seen);
   count_auction_notes(shared.groups, seen);
   seen.ok = !result.failed();

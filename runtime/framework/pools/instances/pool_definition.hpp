@@ -33,6 +33,7 @@ struct pool_resources {
   /// On the clock of leases and deadlines, all of which have passed once the node has stopped. Thread-safe.
   std::function<time_point()> now;
   std::shared_ptr<crash_notes> crashes;  ///< may be null
+  std::function<bool()> has_fences;      ///< see supervisor_setup
 
   std::once_flag connected;
   std::shared_ptr<void> access;  ///< made by the first instance_context::cluster
@@ -51,6 +52,9 @@ struct instance_state {
   std::uint64_t handled_call = 0;    ///< likewise; a response promise takes the ID out of the current message
   std::string key;                   ///< of a virtual actor
   delivered_calls calls;
+  std::string fence;  ///< an encoded fence_header; empty in a pool
+  std::once_flag connected;
+  std::shared_ptr<void> access;  ///< with a fence, in place of that of `shared`
 
   /// Names the call of the instance's function for a query_guard.
   [[nodiscard]] guarded_call activation() const { return {shared->pool, "(start)", key, 0, false}; }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/framework/pools/instances/pool_host.hpp"
 
+#include "actors/command_headers.hpp"
 #include "runtime/client/replaceable_backend.hpp"
 #include "runtime/framework/handles/worker_tracker.hpp"
 #include "runtime/framework/pools/instances/supervisor.hpp"
@@ -49,6 +50,7 @@ caf::actor_system& process_instance_system() {
 /// The roles, the supervisor and the instances may all outlive the host.
 struct pool_host::shared_state {
   std::atomic<bool> is_closed = false;
+  std::atomic<bool> has_fences = false;
 
   std::mutex links_mutex;  ///< guards the next two, and is held while the links are used
   pool_node_links links;
@@ -139,6 +141,17 @@ pool_host::pool_host(pool_host_setup setup)
   own.is_refused = [shared = shared_](const std::string& principal) {
     const std::lock_guard lock{shared->links_mutex};
     return !shared->is_closed && shared->links.is_refused(principal);
+  };
+  own.may_see_failures = [shared = shared_](const std::string& principal) {
+    const std::lock_guard lock{shared->links_mutex};
+    return !shared->is_closed && shared->links.may_see_failures(principal);
+  };
+  own.has_fences = [shared = shared_] {
+    if (!shared->has_fences) {
+      const std::lock_guard lock{shared->links_mutex};
+      shared->has_fences = !shared->is_closed && shared->links.level() >= fences_level;
+    }
+    return shared->has_fences.load();
   };
   own.outlet = setup_.outlet;
   own.crashes = setup_.crashes;

@@ -33,6 +33,9 @@ struct pool_node_links {
   std::function<std::shared_ptr<backend>(const std::string& principal)> connect;
   /// Whether access control is on, and does not know this identity.
   std::function<bool(const std::string& principal)> is_refused;
+  /// Whether this identity may read the texts of exceptions.
+  std::function<bool(const std::string& principal)> may_see_failures;
+  std::function<std::uint32_t()> level;  ///< the cluster's
 };
 
 /// Owns the supervisor, the instances' sessions and the pools' figures. Thread-safe.

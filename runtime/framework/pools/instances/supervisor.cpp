@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/framework/pools/instances/supervisor.hpp"
 
+#include "actors/command_headers.hpp"
 #include "actors/ensure.hpp"
 #include "actors/hash.hpp"
 #include "actors/limits.hpp"
@@ -193,6 +194,7 @@ private:
       shared->system = &system();
       shared->keyspace = setup_.keyspace;
       shared->crashes = setup_.crashes;
+      shared->has_fences = setup_.has_fences;
       shared->seed = setup_.seed == 0 ? 0 : prng{setup_.seed + key.pool}.next() | 1U;
       shared->now = [to_lease = setup_.lease_clock, is_closed = setup_.is_closed, &time = clock()] {
         // The clock may have been destroyed with the actor system.
@@ -293,12 +295,26 @@ private:
     call->second.term->group->finished(event.call, code, payload{std::move(body)}, now_);
   }
 
-  [[nodiscard]] static failure result_of(std::uint64_t id, const live_call& call,
-                                         const caf::message& response) {
+  /// Keeps the text of an exception or an error from a user who is no administrator, and logs it instead.
+  [[nodiscard]] failure as_shown(failure failed, std::uint64_t id, const live_call& call) const {
+    if (failed.code != errc::unknown_outcome || setup_.may_see_failures(call.user))
+      return failed;
+    const auto reference = setup_.node + '-' + std::to_string(id);
+    if (setup_.outlet)
+      setup_.outlet->write(
+          {.lines = {call.term->definition->name() + ": a call has failed, with the reference " + reference +
+                     ": " + failed.message}});
+    return {failed.code, "the handler has failed, and may have had effects. The cause is in the node's log, "
+                         "with the reference " +
+                             reference};
+  }
+
+  [[nodiscard]] failure result_of(std::uint64_t id, const live_call& call,
+                                  const caf::message& response) const {
     if (response.match_elements<caf::error>() && response.get_as<caf::error>(0)) {
       if (const auto seen = call.instance->calls.find(id); seen && seen->is_skipped)
         return seen->is_cancelled ? cancelled_call() : expired_call(call.term->definition->name(), true);
-      return call.term->definition->read_error(response.get_as<caf::error>(0));
+      return as_shown(call.term->definition->read_error(response.get_as<caf::error>(0)), id, call);
     }
     std::string why = "has the wrong type";
     try {
@@ -457,6 +473,12 @@ private:
     if (auto refusal = query_guard{setup_.crashes.get(), 0}.refusal_of(state->activation()))
       return fail("cannot start: " + *refusal);
     state->token = term.definition->is_singleton || pool.is_virtual ? key.term + start.token_offset : 0;
+    if (state->token != 0)
+      state->fence =
+          fence_header{pool.name,
+                       static_cast<std::uint8_t>(pool.is_virtual ? partition_of_key(state->key) : 0),
+                       key.term, hash_bytes(hash_bytes(0, pool.name), state->key), state->token}
+              .encode();
     // The state owns this function and the resources.
     state->has_lease = [until = term.valid_until, &shared = *state->shared] {
       return shared.now() < until->load();

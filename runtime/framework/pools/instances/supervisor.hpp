@@ -24,11 +24,13 @@ struct supervisor_setup {
       connect;
   /// Set when the node has stopped. From then on no instance is valid, even before the supervisor has run.
   std::shared_ptr<const std::atomic<bool>> is_closed;
-  std::string keyspace;                                               ///< see pool_host_setup
-  std::uint64_t seed = 0;                                             ///< likewise
-  std::function<bool(const std::string& principal)> is_refused = {};  ///< by access control
-  std::shared_ptr<handler_outlet> outlet = {};                        ///< for spans; may be null
-  std::shared_ptr<crash_notes> crashes = {};                          ///< may be null
+  std::string keyspace;                                                     ///< see pool_host_setup
+  std::uint64_t seed = 0;                                                   ///< likewise
+  std::function<bool(const std::string& principal)> is_refused = {};        ///< by access control
+  std::shared_ptr<handler_outlet> outlet = {};                              ///< for spans; may be null
+  std::shared_ptr<crash_notes> crashes = {};                                ///< may be null
+  std::function<bool(const std::string& principal)> may_see_failures = {};  ///< see pool_node_links
+  std::function<bool()> has_fences = {};  ///< whether the cluster has `fences_level`; from any thread
 };
 
 /// Spawns an actor that carries out the decisions of an instance_set for each term. It also decodes calls and encodes responses, so

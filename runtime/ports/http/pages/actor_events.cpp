@@ -8,6 +8,7 @@
 #include "runtime/framework/replicated/event_types.hpp"
 #include "runtime/framework/replicated/trace_link.hpp"
 #include "runtime/machines/actor_machine.hpp"
+#include "runtime/observe/hexadecimal.hpp"
 #include "runtime/ports/http/event_stream.hpp"
 #include "runtime/ports/http/http_options.hpp"
 #include "runtime/ports/http/json_text.hpp"
@@ -15,6 +16,7 @@
 #include "runtime/ports/http/pages/kv_json.hpp"
 #include "runtime/ports/http/pages/pages.hpp"
 #include "runtime/ports/http/pages/run_json.hpp"
+#include "runtime/ports/http/pages/workflow_calls.hpp"
 #include "runtime/shards/shard_scope.hpp"
 
 #include <charconv>
@@ -24,6 +26,11 @@
 namespace quorate::pages {
 
 namespace {
+
+void append_cause(std::string& out, std::uint64_t wait) {
+  if (wait != 0)
+    append_json_string(out += R"(,"cause":)", hexadecimal(wait));
+}
 
 /// It depends only on the event and its group, so all streams of that group can share it.
 void append_actor_event(std::string& out, const effect_wire::Event& event, const shard_selector& group) {
@@ -44,6 +51,7 @@ void append_actor_event(std::string& out, const effect_wire::Event& event, const
     append_json_string(out += R"(,"traceparent":)", trace_link::traceparent(event.trace()));
   if (const auto state = trace_link::tracestate(event.trace()); !state.empty())
     append_json_string(out += R"(,"tracestate":)", state);
+  append_cause(out, event.wait());
   if (is_retry)
     append_bytes_field(out += ',', "consumer", retried.job().consumer());
   if (event.from().has_key())
@@ -57,10 +65,16 @@ void append_actor_event(std::string& out, const effect_wire::Event& event, const
   out += '}';
 }
 
-bool begin_after_command(std::string_view result, stream_wish& stream) {
+bool is_hidden(const effect_wire::Event& event, const stream_wish& stream) {
+  return stream.key &&
+         (event.visibility() != effect_wire::Event::OPEN || (is_task_event(event) && !stream.shows_tasks));
+}
+
+bool begin_after_command(bool accepts_any_cause, std::string_view result, stream_wish& stream) {
   effect_wire::StreamPosition start;
   const auto is_valid = start.ParseFromString(std::string{result});
   stream.from = start.after() + 1;
+  stream.wait = accepts_any_cause ? 0 : start.wait();
   return is_valid;
 }
 
@@ -76,7 +90,8 @@ std::optional<http_answer> answer_if_awaited(const std::set<std::string>& types,
         http_error::compacted,
         "The command was executed, but the events after it were erased. Query the actor for the result.");
   if (!types.contains(event.type()) || event.from().has_key() != stream.key.has_value() ||
-      qualified_key(event.from()) != stream.prefix)
+      qualified_key(event.from()) != stream.prefix || !ends_wait(event, stream.wait) ||
+      is_hidden(event, stream))
     return std::nullopt;
   http_answer response;
   append_actor_event(response.body, event, stream.shards);
@@ -87,6 +102,7 @@ http_answer pending_answer(const stream_wish& stream) {
   std::string body =
       R"({"status":"pending","message":"The command was executed, but no event came in time.")";
   append_number(body += R"(,"from":)", stream.from);
+  append_cause(body, stream.wait);
   if (stream.key)
     append_bytes_field(body += ',', "key", stream.key->substr(stream.key->find('/') + 1));
   return {202, body + '}'};
@@ -145,6 +161,11 @@ std::optional<http_answer> refuse_event_reader(const page_request& asked, const 
 
 page_result wait_if_asked(own_request call, const page_request& asked, const edge_backend& node) {
   const auto* list = asked.query.find("wait_for");
+  auto accepts_any_cause = false;
+  if (const auto wrong = asked.query.read_flag("any_cause", accepts_any_cause))
+    return bad_parameter(*wrong);
+  if (list == nullptr && accepts_any_cause)
+    return bad_parameter(R"(The parameter "any_cause" needs "wait_for".)");
   if (list == nullptr)
     return call;
   if (auto refusal = refuse_below_level(node, event_waits_level, "Waiting for an event"))
@@ -161,9 +182,9 @@ page_result wait_if_asked(own_request call, const page_request& asked, const edg
     stream.key = call.request.key;
   stream.routing_key = routing_key(call.request.key);
   stream.only_key = {call.request.key, outline_of_actor_event};
-  call.then = std::make_shared<stream_wait>(stream_wait{std::move(stream), begin_after_command,
-                                                        std::bind_front(answer_if_awaited, std::move(types)),
-                                                        pending_answer});
+  call.then = std::make_shared<stream_wait>(
+      stream_wait{std::move(stream), std::bind_front(begin_after_command, accepts_any_cause),
+                  std::bind_front(answer_if_awaited, std::move(types)), pending_answer});
   return call;
 }
 
@@ -176,6 +197,7 @@ page_result watch_actor_events(const page_request& asked, const edge_backend& no
   if (const auto* key = asked.query.find("key")) {
     wish.key = wish.prefix + *key;
     wish.only_key = {*wish.key, outline_of_actor_event};
+    wish.shows_tasks = may_read_all_keys(asked, node);
   }
   if (const auto wrong = asked.query.read("from", 0, INT64_MAX, wish.from))
     return bad_parameter(*wrong);
@@ -206,7 +228,7 @@ std::optional<failure> actor_events(std::string& out, const feed_row& row, strea
   wish.from = event.position() + 1;
   wish.seen = std::to_string(event.position());
   const auto key = qualified_key(event.from());
-  if (is_old || (wish.key && event.has_retried()) ||
+  if (is_old || (wish.key && event.has_retried()) || is_hidden(event, wish) ||
       !(wish.key ? event.from().has_key() && key == *wish.key : key.starts_with(wish.prefix)))
     return std::nullopt;
   // Readers of server-sent events ignore a field that they do not know.

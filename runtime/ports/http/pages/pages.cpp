@@ -70,14 +70,15 @@ constexpr std::array<std::string_view, 5> skip_parameters{"actor", "consumer", "
                                                           "wait"};
 constexpr std::array<std::string_view, 8> letter_parameters{"id",   "all",    "actor",      "key",
                                                             "from", "before", "timeout_ms", "wait"};
-constexpr std::array<std::string_view, 6> message_parameters{"key",  "consistency", "timeout_ms",
-                                                             "wait", "ordered",     "wait_for"};
+constexpr std::array<std::string_view, 7> message_parameters{"key",     "consistency", "timeout_ms", "wait",
+                                                             "ordered", "wait_for",    "any_cause"};
 constexpr std::array<std::string_view, 9> worker_parameters{
     "consumer", "worker", "types", "epoch", "done", "start", "take_over", "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 3> cursor_parameters{"consumer", "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 5> retention_parameters{"max_events", "max_bytes", "max_age_ms",
                                                                "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 4> event_trim_parameters{"from", "before", "timeout_ms", "wait"};
+constexpr std::array<std::string_view, 4> start_parameters{"join_existing", "timeout_ms", "wait", "ordered"};
 constexpr std::array<std::string_view, 4> signal_parameters{"start", "timeout_ms", "wait", "ordered"};
 constexpr std::array<std::string_view, 5> show_run_parameters{"key", "details", "consistency", "timeout_ms",
                                                               "wait"};
@@ -94,6 +95,9 @@ constexpr std::array<std::string_view, 6> entity_list_parameters{"prefix",      
 constexpr std::array<std::string_view, 6> entity_parameters{"key",         "from",       "limit",
                                                             "consistency", "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 3> correction_parameters{"key", "timeout_ms", "wait"};
+constexpr std::array<std::string_view, 3> erasure_parameters{"prefix", "timeout_ms", "wait"};
+constexpr std::array<std::string_view, 3> purge_parameters{"id", "timeout_ms", "wait"};
+constexpr std::array<std::string_view, 1> node_purge_parameters{"id"};
 constexpr std::array<std::string_view, 4> type_parameters{"actor", "name", "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 4> move_parameters{"actor", "to", "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 1> winner_parameters{"node"};
@@ -309,6 +313,8 @@ constexpr auto table = std::to_array<http_page>({
     {{get}, "/schema", at_once, {}, get_schema, nullptr, nullptr, nullptr, page_right::observe},
     actor_admin_page(put, "/schema", access_parameters, put_schema),
     actor_admin_page(post, "/actors/reset_time", access_parameters, reset_actor_time),
+    actor_admin_page(post, "/actors/purge", purge_parameters, begin_purge),
+    program_admin_page("/purge", node_purge_parameters, purge_node),
     actor_admin_page(get, "/actors/retention", lease_parameters, get_event_retention),
     actor_admin_page(put, "/actors/retention", retention_parameters, put_event_retention),
     actor_admin_page(del, "/actors/events", event_trim_parameters, trim_actor_events),
@@ -319,6 +325,8 @@ constexpr auto table = std::to_array<http_page>({
     {{get}, "/actors/{name}/entities", read, entity_list_parameters, get_entities, bytes_answer},
     actor_admin_page(get, "/actors/{name}/entity", entity_parameters, get_entity),
     actor_admin_page(put, "/actors/{name}/entity", correction_parameters, put_entity_row),
+    actor_admin_page(del, "/actors/{name}/entity", correction_parameters, erase_entity),
+    actor_admin_page(del, "/actors/{name}/entities", erasure_parameters, erase_entities),
     {{post}, "/actors/{name}/{message}", write, message_parameters, post_actor_message, bytes_answer},
     {{get},
      "/pools",
@@ -339,7 +347,7 @@ constexpr auto table = std::to_array<http_page>({
      .timeout_max = limits::pool_time_max,
      .timeout_default = std::chrono::seconds{30}},
     {{get}, "/workflows", at_once, {}, get_workflows, nullptr, nullptr, nullptr, page_right::known},
-    {{post}, "/workflows/{name}", write, append_parameters, post_run, bytes_answer},
+    {{post}, "/workflows/{name}", write, start_parameters, post_run, bytes_answer},
     {{post}, "/workflows/{name}/signals/{message}", write, signal_parameters, post_run_signal, bytes_answer},
     {{get}, "/workflows/{name}/run", read, show_run_parameters, get_run, bytes_answer},
     {{get}, "/workflows/{name}/result", read, run_result_parameters, get_run_result, bytes_answer},

@@ -98,7 +98,8 @@ private:
                     .request = schemas_.of_message(handler),
                     .response = schemas_.of_response(handler),
                     // With `wait_for`, the response has another type.
-                    .dropped_parameters = {"key", "wait_for", handler.is_query ? "ordered" : "consistency"},
+                    .dropped_parameters = {"key", "wait_for", "any_cause",
+                                           handler.is_query ? "ordered" : "consistency"},
                     .is_remembered = !handler.is_query});
   }
 

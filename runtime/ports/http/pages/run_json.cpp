@@ -134,11 +134,15 @@ void append_run(std::string& out, const workflow_wire::Report& report) {
     out += R"(,"cancel_requested":true)";
   if (report.has_open() && !has_ended(run))
     append_run_step(out += R"(,"waiting":)", report.open(), report.now_ms());
-  if (report.has_journal()) {
+  if (report.has_journal())
     append_stored_value(out, "input", report.input_type(), report.journal().input());
+  // Only the report of a single run has these.
+  if (!report.input_type().empty()) {
     append_stored_value(out, "status_value", run.status_type(), run.status_value());
     if (run.status() == workflow_wire::COMPLETED)
       append_stored_value(out, "result", run.result_type(), run.result());
+  }
+  if (report.has_journal()) {
     out += R"(,"steps":[)";
     for (std::uint32_t position = 0; const auto& step : report.journal().steps()) {
       append_run_step(

@@ -11,6 +11,8 @@ namespace quorate::pages {
 [[nodiscard]] std::optional<http_answer> refuse_workflow(std::string_view name, const edge_backend& node);
 [[nodiscard]] own_request workflow_call(actor_request encoded,
                                         std::function<http_answer(std::string_view body)> answer);
+/// Whether the user may read all keys of the actor that the request names.
+[[nodiscard]] bool may_read_all_keys(const page_request& asked, const edge_backend& node);
 /// Selects the events of the run with this qualified key.
 [[nodiscard]] stream_wish events_of_run(const std::string& key);
 /// Returns the result of `answer` for the body of the row's event, if that has this type and `stream` selects it.

@@ -137,6 +137,12 @@ page_result post_run(const page_request& asked, const edge_backend& node) {
   if (auto found = read_run_message(actor, std::nullopt, asked.body, node, call);
       std::holds_alternative<http_answer>(found))
     return std::get<http_answer>(std::move(found));
+  auto joins = false;
+  if (const auto wrong = asked.query.read_flag("join_existing", joins))
+    return bad_parameter(*wrong);
+  // Below that level, every start joins.
+  if (joins && node.data->level() >= strict_runs_level)
+    call.request.body = joining_any_run({false, {}, call.request.body}).body;
   call.answer = [object = object_with_key(actor, call)](std::string_view response) {
     const auto is_new = response_to_json("bool", response);
     return is_new ? http_answer{.body = object + R"(,"started":)" + *is_new + '}'} : unreadable_answer();

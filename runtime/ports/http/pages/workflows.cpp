@@ -182,6 +182,17 @@ http_answer run_page_answer(bool is_from_all_shards, std::uint32_t limit, std::s
 
 }  // namespace
 
+bool may_read_all_keys(const page_request& asked, const edge_backend& node) {
+  const auto rules = node.data->access()->rules();
+  const auto first = std::string{asked.name} + '/';
+  return rules && (!rules->judged() || rules->is_admin(asked.who) ||
+                   std::ranges::any_of(rules->readable_ranges(asked.who, actor_service, asked.keyspace),
+                                       [&](const access_need& granted) {
+                                         return granted.from <= first &&
+                                                (granted.to.empty() || granted.to >= end_of_prefix(first));
+                                       }));
+}
+
 page_result get_workflows(const page_request&, const edge_backend& node) {
   if (auto refusal = refusal_before_joining(node))
     return std::move(*refusal);
@@ -205,7 +216,8 @@ page_result get_workflows(const page_request&, const edge_backend& node) {
 
 page_result get_run(const page_request& asked, const edge_backend& node) {
   workflow_wire::Show show;
-  show.set_with_steps(true);
+  show.set_with_steps(may_read_all_keys(asked, node));
+  show.set_with_status_value(true);
   auto with_details = false;
   if (const auto wrong = asked.query.read_flag("details", with_details))
     return bad_parameter(*wrong);
@@ -231,6 +243,7 @@ page_result get_runs(const page_request& asked, const edge_backend& node) {
   if (const auto wrong = read_run_filter(asked.query, list))
     return bad_parameter(*wrong);
   add_readable_ranges(list, asked, node);
+  list.set_with_steps(may_read_all_keys(asked, node));
   const auto is_for_all_shards = !asked.keyspace.empty() && asked.query.find("shard") == nullptr;
   auto call = workflow_call(workflow_request(asked.name, workflow_messages::list, {}, list),
                             std::bind_front(run_page_answer, is_for_all_shards, list.limit()));

@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// An administrator's erasure of an entity or a run, or of all with a prefix.
+#pragma once
+
+#include "runtime/framework/host/command_effects.hpp"
+
+namespace quorate {
+
+/// Applies ERASE_KEYS. The response is a Repaired that counts the entities. A prefix may take several commands, so repeat it while
+/// that has `next`. A run that has not ended makes the command fail without a change.
+[[nodiscard]] machine_answer erase_keys(const effect_wire::Repair& request, machine_state& rows,
+                                        const group_location& at, std::uint64_t time_ms, log_index index);
+
+}  // namespace quorate
