@@ -190,12 +190,17 @@ private:
 
   void take_change() {
     const auto wanted = flow_.receive<workflow_schedule::change>();
+    auto changed = wanted->rule;
+    if (changed.overlap.empty())
+      changed.overlap = rule_.overlap;
+    if (changed.missed.empty())
+      changed.missed = rule_.missed;
     try {
-      times_ = checked_times(wanted->rule, steps_);
+      times_ = checked_times(changed, steps_);
     } catch (const rejection& e) {
       return flow_.reject(wanted, e.what());
     }
-    const auto earlier = std::exchange(rule_, wanted->rule);
+    const auto earlier = std::exchange(rule_, std::move(changed));
     rule_.last_failure.clear();
     if (rule_.after_ms == 0)
       rule_.after_ms = earlier.after_ms;

@@ -17,8 +17,8 @@ namespace {
 int run_erase(const invocation& args) {
   if (args.has("key") == args.has("--prefix"))
     throw std::invalid_argument{"name either a key or --prefix"};
-  if (args.has("--prefix") && args.text("--prefix").empty())
-    throw std::invalid_argument{"--prefix is empty"};
+  if (args.text(args.has("key") ? "key" : "--prefix").empty())
+    throw std::invalid_argument{"the key or prefix is empty"};
   const auto settings = actor_settings(args);
   const auto root = "/actors/" + args.segment("actor");
   if (args.has("--prefix"))

@@ -6,7 +6,10 @@
 #include "runtime/framework/effects/service_rows.hpp"
 #include "runtime/recovery/disk_shard_stores.hpp"
 #include "runtime/replica/log_rows.hpp"
+#include "runtime/state/store_keys.hpp"
 #include "runtime/storage/replaced_data.hpp"
+
+#include <array>
 
 namespace quorate {
 
@@ -101,7 +104,11 @@ std::string node_purge::check_replica(group_id group, const rocks_store& state) 
   if (has_older)
     return "it keeps its log until all of its nodes have caught up";
   // The protocol erases its votes for the earlier batches too. Those for newer ones reach the log.
-  const auto unlogged = storage_.journal->batches_outside(group, first, own + std::string{log_rows::end});
+  const std::array<std::pair<std::string, std::string>, 2> later_rows{
+      {{first, own + std::string{log_rows::end}},
+       {own + store_keys::of(replica_rows::digest, done.purged_below()),
+        own + store_keys::end_of(replica_rows::digest)}}};
+  const auto unlogged = storage_.journal->batches_outside(group, later_rows);
   auto& awaited = attempt_.unlogged.try_emplace(group, unlogged).first->second;
   std::erase_if(awaited, [&](const batch_id& id) { return !unlogged.contains(id); });
   return awaited.empty() ? "" : "its protocol still has earlier commands";

@@ -478,17 +478,19 @@ std::variant<std::uint64_t, failure> segment_journal::replace_oldest(const std::
   return std::uint64_t{most};
 }
 
-std::set<batch_id> segment_journal::batches_outside(group_id group, std::string_view from,
-                                                    std::string_view to) const {
+std::set<batch_id>
+segment_journal::batches_outside(group_id group,
+                                 std::span<const std::pair<std::string, std::string>> ranges) const {
   std::set<batch_id> found;
   const std::lock_guard guard{mutex_};
   for (const auto& [id, b] : index_.batches())
     if (id.group == group)
       found.insert(id.batch);
   const auto& rows = index_.rows();
-  for (auto it = rows.lower_bound(from); it != rows.end() && it->first < to; ++it)
-    if (const auto& batch = it->second.batch)
-      found.erase(batch->batch);
+  for (const auto& [from, to] : ranges)
+    for (auto it = rows.lower_bound(from); it != rows.end() && it->first < to; ++it)
+      if (const auto& batch = it->second.batch)
+        found.erase(batch->batch);
   return found;
 }
 

@@ -13,6 +13,7 @@
 #include <map>
 #include <mutex>
 #include <set>
+#include <span>
 #include <unordered_map>
 
 namespace quorate {
@@ -84,9 +85,9 @@ public:
 
   // For a purge, from any thread.
 
-  /// The group's batches to which no row in [from, to) refers.
-  [[nodiscard]] std::set<batch_id> batches_outside(group_id group, std::string_view from,
-                                                   std::string_view to) const;
+  /// The group's batches to which no row in these ranges [from, to) refers.
+  [[nodiscard]] std::set<batch_id>
+  batches_outside(group_id group, std::span<const std::pair<std::string, std::string>> ranges) const;
   /// Makes sure that later generations get new files, and returns the current one. Erased rows are then gone from all files
   /// once `replace_oldest` has removed that. Errors: io_failed.
   [[nodiscard]] std::variant<std::uint64_t, failure> stop_reusing_files();

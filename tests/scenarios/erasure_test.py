@@ -2,7 +2,10 @@
 """What a reader of one key sees, and erasing and purging keys, on real nodes."""
 import contextlib
 import hashlib
+import itertools
 import json
+import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import workflows_test
 from cluster import TIMEOUT_SECONDS, full_run_only, wait_until
@@ -135,6 +138,23 @@ class PurgeTest(ErasureCase):
             self.cli("purge")
         self.assert_gone(text)
 
+    def test_a_purge_ends_while_commands_go_on(self):
+        self.open(3)
+        stop = threading.Event()
+
+        def write(runs):
+            for number in itertools.takewhile(lambda _: not stop.wait(0.01), itertools.count()):
+                runs.start({"trip": str(number)})
+
+        with ThreadPoolExecutor(1) as pool:
+            writer = pool.submit(write, self.client().workflow("haggle"))
+            try:
+                for _ in range(3):
+                    self.cli("purge", f"--max-wait={TIMEOUT_SECONDS // 3}s")
+            finally:
+                stop.set()
+            writer.result()
+
     @full_run_only
     def test_a_purge_waits_until_the_parents_of_a_split_are_gone(self):
         self.open(3)
@@ -153,7 +173,7 @@ class PurgeTest(ErasureCase):
         self.open()
         self.haggle.start({"trip": "open"})
         self.assertIn("has not ended", self.cli("erase", "haggle", "open", code=1))
-        for arguments in [], ["--prefix="], ["open", "--prefix=o"]:
+        for arguments in [], [""], ["--prefix="], ["open", "--prefix=o"]:
             self.cli("erase", "haggle", *arguments, code=2)
         self.assertEqual(self.cli("erase", "haggle", "other"), "0\n")
         self.call("DELETE", "/keyspaces/trips/actors/haggle/entities?prefix=&shard=0", status=400)

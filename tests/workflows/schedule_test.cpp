@@ -227,12 +227,13 @@ TEST_CASE("a schedule keeps its start date through a pause") {
                               .argument = "0",
                               .after_ms = start_ms};
   REQUIRE(p.cluster.call(p.plans, rule));
-  rule.after_ms = 0;
+  rule = {.name = "p", .every_ms = 10'000};
   for (const auto is_paused : {true, false}) {
     rule.paused = is_paused;
     REQUIRE(p.cluster.call(p.plans, quorate::change_schedule{rule}));
   }
   CHECK(p.status().rule.after_ms == start_ms);
+  CHECK(p.status().rule.missed == "all");
   CHECK(p.status().next_ms > start_ms);
 }
 

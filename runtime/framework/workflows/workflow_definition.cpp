@@ -50,6 +50,8 @@ std::string encoded_report(workflow_wire::Run run, const handler_call& call) {
   if (level_of(call) >= strict_runs_level && effects.is_restricted()) {
     workflow_wire::Run bare;
     bare.set_status(report.run().status());
+    bare.set_version(report.run().version());
+    bare.set_started_ms(report.run().started_ms());
     bare.set_cancel_requested(report.run().cancel_requested());
     hide_steps(report);
     *report.mutable_run() = std::move(bare);

@@ -150,7 +150,9 @@ raw_request bank_request(const bank_messages& bank, const std::string& account, 
 }
 
 raw_request start_request(const std::string& key, std::int64_t amount) {
-  return actor_message("bank.Deposit", false, key, key, amount, "payout");
+  auto start = actor_message("bank.Deposit", false, key, key, amount, "payout");
+  start.body = joining_any_run({false, {}, payload{start.body}}).body.view();
+  return start;
 }
 
 raw_request cancel_request(const std::string& key) {

@@ -174,7 +174,7 @@ void twin_stores::start_runs_for_others(const std::string& keyspace) {
       foreign_key += std::to_string(amount);
     write(start_request(foreign_key, amount));
     write(secret.chance(50) ? cancel_request(foreign_key) : start_request(foreign_key, amount));
-    write(start_request("drop/" + tag + "x", amount));
+    write(start_request("drop/" + tag + "x", amount + 1));  // alice's starts must not guess it
     // It has ended, so alice does not wait for its result.
     write(start_request("pub/" + tag + "x", is_closed ? amount : 1));
     write(cancel_request("pub/" + tag + "x"));

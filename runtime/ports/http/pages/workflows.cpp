@@ -184,13 +184,15 @@ http_answer run_page_answer(bool is_from_all_shards, std::uint32_t limit, std::s
 
 bool may_read_all_keys(const page_request& asked, const edge_backend& node) {
   const auto rules = node.data->access()->rules();
+  // A starting node knows no users yet, and refuses the request later if there are any.
+  if (!rules)
+    return asked.who.name.empty();
   const auto first = std::string{asked.name} + '/';
-  return rules && (!rules->judged() || rules->is_admin(asked.who) ||
-                   std::ranges::any_of(rules->readable_ranges(asked.who, actor_service, asked.keyspace),
-                                       [&](const access_need& granted) {
-                                         return granted.from <= first &&
-                                                (granted.to.empty() || granted.to >= end_of_prefix(first));
-                                       }));
+  const auto covers = [&](const access_need& granted) {
+    return granted.from <= first && (granted.to.empty() || granted.to >= end_of_prefix(first));
+  };
+  return !rules->judged() || rules->is_admin(asked.who) ||
+         std::ranges::any_of(rules->readable_ranges(asked.who, actor_service, asked.keyspace), covers);
 }
 
 page_result get_workflows(const page_request&, const edge_backend& node) {
