@@ -111,14 +111,17 @@ EXPECTED = {
     **{f"{method} /actors/{table}": (ADMINS,) for method in ("GET", "DELETE")
        for table in ("timers", "inbox", "outbox", "dead_letters", "consumers")},
     **{f"POST /actors/{action}": (ADMINS,)
-       for action in ("retry", "skip", "pause", "resume", "reset_time", "connect", "move")},
+       for action in ("retry", "skip", "pause", "resume", "reset_time", "connect", "move", "purge")},
+    "POST /purge": (ADMINS,),
     "GET /actors/misplaced": (ADMINS,),
     "DELETE /actors/type": (ADMINS,),
     "GET /schema": (OBSERVERS,),
     "PUT /schema": (ADMINS,),
     # inspection_test.py checks the grants of a list.
     "GET /actors/{name}/entities": (KNOWN, "/actors/missing/entities"),
-    **{f"{method} /actors/{{name}}/entity": (ADMINS, "/actors/missing/entity") for method in ("GET", "PUT")},
+    **{f"{method} /actors/{{name}}/entity": (ADMINS, "/actors/missing/entity")
+       for method in ("GET", "PUT", "DELETE")},
+    "DELETE /actors/{name}/entities": (ADMINS, "/actors/missing/entities"),
     # workflows_test.py checks the grants.
     **{f"{method} /workflows/{{name}}{rest}": (KNOWN, "/workflows/missing" + rest.format(message="Pay"))
        for method, rest in [("GET", "/run"), ("GET", "/result"), ("GET", "/runs"), ("POST", ""),

@@ -45,7 +45,7 @@ class EventRoutesTest(unittest.TestCase):
             path = prefix + REMIND + "wait_for=Reminded&"
 
             def wait(timeout=PATIENT):
-                return bob("POST", path + timeout, later, {"Idempotency-Key": "once"})
+                return bob("POST", path + "any_cause=true&" + timeout, later, {"Idempotency-Key": "once"})
             self.assertEqual(blind("POST", path + PATIENT, later).status, 403)
             for wrong in "", "Remindde", "Deposit":
                 self.assertEqual(bob("POST", f"{prefix}{REMIND}wait_for={wrong}", later).status, 400)

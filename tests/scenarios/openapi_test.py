@@ -78,6 +78,7 @@ class ResponseTest(unittest.TestCase):
         self.use_keyspaces()
         self.use_settings()
         self.use_schema()
+        self.use_purge()
         self.use_members()
         self.assertEqual(self.succeeded, {
             (method, route) for route, methods in DOCUMENT["paths"].items() for method in methods
@@ -159,6 +160,13 @@ class ResponseTest(unittest.TestCase):
         call("GET", "/actors/reminders/entities")
         call("GET", "/actors/misplaced?actor=reminders")
         call("DELETE", "/actors/type?actor=reminders&name=note")
+        call("DELETE", entity)
+        call("DELETE", "/actors/reminders/entities?prefix=an")
+
+    def use_purge(self):
+        purge = f"/purge?id={self.call('POST', '/actors/purge')['id']}"
+        self.call_in_shard("POST", "/actors" + purge)
+        self.call("POST", purge)
 
     def use_schema(self):
         self.call("PUT", "/schema", self.call("GET", "/schema"))

@@ -385,7 +385,9 @@ class ShopTest(unittest.TestCase):
         late_events = orders.events("late")
         late = "Place", {"order": "late"} | lamp, "Paid"
         with self.assertRaises(quorate.Pending) as pending:
-            orders.call_and_wait(*late, timeout=0.6)
+            orders.call_and_wait(*late, timeout=0.6, any_cause=True)
+        with self.assertRaises(quorate.Pending) as in_vain:
+            orders.call_and_wait("Place", {"order": "own"} | lamp, "Paid", timeout=0.6)
         for order, awaited, code in ("c1", "Reserved", 0), ("c2", "Paid", 4):
             result = self.shop.cli("actor", "call", "orders", "Place", json.dumps({"order": order} | lamp),
                                    "--keyspace=orders", f"--wait-for={awaited}",
@@ -405,9 +407,11 @@ class ShopTest(unittest.TestCase):
 
         self.assertEqual(orders.call("Status", {"order": "late"}), "unpaid")
         paid = orders.call_and_wait("Pay", {"order": "late"}, "Paid")
-        self.assertEqual(orders.call_and_wait(*late, idempotency_key=pending.exception.idempotency_key), paid)
-        self.assertEqual(self.client().actor("orders").call_and_wait(
-            *late, idempotency_key=pending.exception.idempotency_key), paid)
+        again = {"idempotency_key": pending.exception.idempotency_key, "any_cause": True}
+        self.assertEqual(orders.call_and_wait(*late, **again), paid)
+        self.assertEqual(self.client().actor("orders").call_and_wait(*late, **again), paid)
+        orders.call_and_wait("Pay", {"order": "own"}, "Paid")
+        self.assertRaises(quorate.Pending, in_vain.exception.wait, 0.6)
         self.assertEqual(next(late_events), paid)  # It was read from the node that has failed.
         late_events.close()
         self.assertEqual(next(orders.events("late", 0)).name, "Reserved")

@@ -207,11 +207,13 @@ class PythonTest(WorkflowCase):
             self.trips.result("pair", timeout=0)
         with self.serving(handle, concurrency=3):
             self.assertEqual([self.trips.result(key, TIMEOUT_SECONDS) for key in ("pair", "flaky")], [30, 10])
-            for key, reason in ("rejected", "no such place"), ("mistyped", "not a valid"):
-                with self.assertRaisesRegex(quorate.RunFailed, reason):
-                    self.trips.result(key, TIMEOUT_SECONDS)
+            with self.assertRaisesRegex(quorate.RunFailed, "no such place"):
+                self.trips.result("rejected", TIMEOUT_SECONDS)
+            wait_until("the last attempt",
+                       lambda: "not a valid" in self.trips.show("mistyped").get("reason", ""))
         self.assertEqual(attempts, [(attempts[0][0], number) for number in (1, 2, 3)])
-        self.assertEqual([run["key"] for run in self.trips.runs("failed")], ["mistyped", "rejected"])
+        self.assertEqual({run["key"]: run["status"] for run in self.trips.runs(["failed", "stopped"])},
+                         {"mistyped": "stopped", "rejected": "failed"})
         self.assertEqual(len(self.trips.show("pair")["steps"][1]["outcomes"]), 2)
 
         for status, end in ("cancelled", self.trips.cancel), ("terminated", self.trips.terminate):
