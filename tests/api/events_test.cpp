@@ -199,7 +199,7 @@ TEST_CASE("an actor's wait outlasts a crash, and does not hold up its later comm
   branch b;
   b.cluster.system().spawn([&](caf::event_based_actor* self) {
     self->request(quorate::with_wait(b.accounts), caf::infinite, Act{"a", "nothing"},
-                  quorate::wait_for<Credit>(1min))
+                  quorate::wait_for_any<Credit>(1min))
         .then([&](const quorate::awaited_event& event) { key = event.info().key; });
     self->request(b.accounts, caf::infinite, Transfer{"a", "a", 1, 9'000}).then([] {});
   });
