@@ -16,7 +16,7 @@ std::optional<machine_answer> pass_fence(const fence_header& fence, const princi
   // A forged token would lock the instances out.
   if (who.is_checked && !is_instance_of(who, fence.pool))
     return machine_answer{errc::forbidden, "Only the instances of a pool may send its fencing token."};
-  const machine_answer stale{errc::precondition_failed, std::string{stale_instance_text}};
+  machine_answer stale{errc::precondition_failed, std::string{stale_instance_text}};
   auto lease_row = fence_row('l').append(1, static_cast<char>(fence.partition)).append(fence.pool);
   const auto term = byte_reader{state.get(lease_row).value_or("")}.big<std::uint64_t>();
   if (fence.term < term)

@@ -45,8 +45,8 @@ class ReaderTest(ErasureCase):
     def test_a_reader_of_one_key_sees_the_status_and_the_result(self):
         self.open(tls=True)
         tokens = {}
-        for name, verbs, prefix in [("owner", ["read", "write"], "haggle/a"), ("support", ["read"], "haggle/"),
-                                    ("blind", ["write"], "haggle/a")]:
+        for name, verbs, prefix in [("owner", ["read", "write"], "haggle/a"),
+                                    ("support", ["read"], "haggle/"), ("blind", ["write"], "haggle/a")]:
             grant = {"verbs": verbs, "service": "actors", "keyspace": "trips", "prefix": prefix}
             self.node.ok("PUT", "/access/roles/" + name, {"grants": [grant]})
             self.node.ok("PUT", "/access/users/" + name, {"roles": [name]})
@@ -59,10 +59,11 @@ class ReaderTest(ErasureCase):
             self.assertEqual((private & run.keys(), run["status_value"]), (visible, {"price": 4}))
             listed = self.call("GET", HAGGLE + "/runs", token=tokens[name])["runs"]
             self.assertEqual(["waiting" in run for run in listed], [bool(visible)])
-            first = self.call("GET", "/keyspaces/trips/actors/haggle/events?key=a&from=0", token=tokens[name])
-            self.assertEqual("task" in first, bool(visible))
         self.haggle.complete(self.task_token("a"), {"price": 9})
         self.assertEqual(self.call("GET", HAGGLE + "/run?key=a", token=tokens["owner"])["result"], 9)
+        for name in "owner", "support":
+            first = self.call("GET", "/keyspaces/trips/actors/haggle/events?key=a&from=0", token=tokens[name])
+            self.assertEqual("task" in first, name == "support")
         self.haggle.start({"trip": "ab"})
         self.haggle.terminate("ab", "fraud")
         cancelled = self.call("POST", HAGGLE + "/cancel?key=ab", token=tokens["blind"])

@@ -231,6 +231,7 @@ void run_progress::handle_failure(const replay_result& replayed) {
   }
   run_.clear_failed_step();
   std::vector<workflow_wire::Step> steps;
+  steps.reserve(failure.repeats.size());
   for (const run_journal journal{store_}; const auto position : failure.repeats)
     steps.push_back(journal.state_at(position));
   for (auto& step : steps)

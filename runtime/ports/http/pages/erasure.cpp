@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The routes that erase entities and runs, and purge the nodes' files of them.
-#include "actors/limits.hpp"
 #include "runtime/framework/effects/erasure_table.hpp"
+#include "runtime/framework/replicated/actor_definition.hpp"
 #include "runtime/ports/http/http_options.hpp"
 #include "runtime/ports/http/pages/actor_repairs.hpp"
 #include "runtime/ports/http/pages/pages.hpp"
