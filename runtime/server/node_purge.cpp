@@ -7,6 +7,7 @@
 #include "runtime/recovery/disk_shard_stores.hpp"
 #include "runtime/replica/log_rows.hpp"
 #include "runtime/state/store_keys.hpp"
+#include "runtime/storage/damaged_files.hpp"
 #include "runtime/storage/replaced_data.hpp"
 
 #include <array>
@@ -47,7 +48,9 @@ duration node_purge::run_round() {
   if (attempt_.id <= finished_ || (attempt_.id != wanted_ && attempt_.unlogged.empty()))
     attempt_ = {wanted_};
   lock.unlock();
-  purge_progress reached{advance(), kept_copies()};
+  purge_progress reached{advance()};
+  if (reached.obstacle.empty())
+    reached.kept = kept_copies();
   lock.lock();
   if (reached.obstacle.empty())
     finished_ = attempt_.id;
@@ -132,12 +135,17 @@ std::string node_purge::rewrite_journal() {
 std::vector<std::string> node_purge::kept_copies() const {
   const auto& disk = *storage_.disk;
   auto names = data_set_aside(disk.path());
-  for (const auto& folder : {disk.path(), disk.state_path(), disk.shards_path()}) {
+  auto stores = shard_directory{disk.shards_path()}.stores();
+  stores.push_back(disk.state_path());
+  for (const auto& store : stores)
+    for (const auto& folder : damaged_files{store}.folders())
+      names.push_back(folder.lexically_relative(disk.path()));
+  for (const auto& folder : {disk.path(), disk.shards_path()}) {
     std::error_code error;
     for (std::filesystem::directory_iterator entry{folder, error}, end; !error && entry != end;
          entry.increment(error))
       if (const auto name = entry->path().filename().string();
-          name.contains("diverged-") || name.starts_with("damaged-") || name.contains(".set-aside-"))
+          name.contains("diverged-") || name.contains(".set-aside-"))
         names.push_back(entry->path().lexically_relative(disk.path()));
   }
   return names;

@@ -21,7 +21,7 @@ public:
   node_purge(const node_storage& storage, std::function<shared_view()> view)
       : storage_(storage), view_(std::move(view)) {}
 
-  /// See admin_backend::purge. The work goes on only while somebody keeps asking.
+  /// See admin_backend::purge. The work pauses a minute after the last call.
   [[nodiscard]] purge_progress progress(std::uint64_t id);
 
 private:
