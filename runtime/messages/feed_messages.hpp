@@ -92,6 +92,7 @@ struct state_moved {
   std::uint64_t barrier = 0;  ///< see watch_state
   /// The states between the last message's and `view`, oldest first, if the feed wants them.
   std::vector<std::shared_ptr<const store_view>> backlog = {};
+  bool may_hide_events = true;  ///< false if `view` is known to have no event_rows::expansion_version
 };
 
 QUORATE_LOCAL_MESSAGE(feed_subscribe, feed)

@@ -77,9 +77,9 @@ void event_log::forget() {
   in_use_.clear();
 }
 
-void event_log::read_new_rows(const store_view& view) {
+void event_log::read_new_rows(const store_view& view, bool may_hide_events) {
   // The rows in memory may show what the state now hides.
-  if (version_in(view) != version_)
+  if ((may_hide_events ? version_in(view) : std::nullopt) != version_)
     return begin_at_end(view);
   std::size_t bytes = 0;
   auto many = false;

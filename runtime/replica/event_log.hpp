@@ -35,8 +35,8 @@ public:
 
   /// Whoever follows now begins at the newest row, or reads from the state.
   void begin_at_end(const store_view& view);
-  /// The state has come on to this view.
-  void read_new_rows(const store_view& view);
+  /// The state has come on to this view. See state_moved::may_hide_events.
+  void read_new_rows(const store_view& view, bool may_hide_events = true);
   void forget();
 
   /// Key of the newest row; where there is none, one in front of all.

@@ -167,8 +167,8 @@ void feed::read_state(const state_moved& msg) {
   const auto read = [&](event_log& rows) {
     if (overtaken)
       for (const auto& earlier : msg.backlog)
-        rows.read_new_rows(*earlier);
-    rows.read_new_rows(*view_);
+        rows.read_new_rows(*earlier, msg.may_hide_events);
+    rows.read_new_rows(*view_, msg.may_hide_events);
   };
   std::set<std::uint8_t> wanted;
   for (auto& [id, s] : subscribers_) {

@@ -117,8 +117,10 @@ private:
   friend struct testing::spoil<replica>;
 
   [[nodiscard]] replica_view group() const {
-    return {setup_, state_, epochs_, roster_, peers_, quarantine_, confirmation_.get(), is_disputed_};
+    return {setup_,       state_,           epochs_, roster_, peers_, quarantine_, confirmation_.get(),
+            is_disputed_, may_hide_events()};
   }
+  [[nodiscard]] bool may_hide_events() const;
 
   // --- epochs
   [[nodiscard]] epoch_id epoch() const { return group().epoch(); }
@@ -158,6 +160,9 @@ private:
   void ask_for_clocks(out& o);
   /// Runs due timers, and delivers messages.
   void serve_effects(out& o);
+  /// The two halves of that. The first returns whether the second is due.
+  [[nodiscard]] bool read_effects();
+  void drive_effects(out& o);
   /// Proposes to erase handled events, or the data of erased keys, if that is due. Returns whether it may become due while the shard sleeps.
   bool trim_events(out& o);
   /// While the shard sleeps: wakes it if a timer is due soon, and sets the alarm otherwise.

@@ -162,10 +162,26 @@ bool replica::drives_effects() const {
 }
 
 void replica::serve_effects(out& o) {
+  if (read_effects())
+    drive_effects(o);
+}
+
+bool replica::may_hide_events() const {
+  return !effects_ || effects_->may_have_erasures(state_.point().next);
+}
+
+bool replica::read_effects() {
   if (!has_effects() || state_.running())
-    return;
-  if (!drives_effects())
-    return effects_->stop();
+    return false;
+  if (!drives_effects()) {
+    effects_->stop();
+    return false;
+  }
+  effects_->read_head(*setup_.state, next());
+  return true;
+}
+
+void replica::drive_effects(out& o) {
   update_clock(o);
   const auto patience = group().timeout(effects_driver::patience_min);
   if (shard_ && !shard_->assigned().row->target().empty())

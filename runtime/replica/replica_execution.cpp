@@ -204,10 +204,13 @@ void replica::state_advanced(out& o) {
     return;
   serve_hold(o);
   release_reads(o);
+  // Before the feed's view is sent, which spares the feed a read.
+  const auto drives = read_effects();
   tell_news(o);
   announcer_.announce(group(), o);
   serve_clocks(o);
-  serve_effects(o);
+  if (drives)
+    drive_effects(o);
   serve_programs(o);
 }
 

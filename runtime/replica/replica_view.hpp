@@ -64,6 +64,7 @@ struct replica_view {
   result_confirmation* confirmation = nullptr;  ///< null unless the replica knows its program
   bool is_disputed =
       false;  ///< the members' states differ, and neither a majority nor a person has chosen one
+  bool may_hide_events = true;  ///< see state_moved
 
   [[nodiscard]] node_id self() const { return setup.self; }
   [[nodiscard]] log_index next() const { return state.point().next; }

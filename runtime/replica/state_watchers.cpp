@@ -32,6 +32,7 @@ std::optional<state_moved> end_of_streams_at_seal(const replica_view& group) {
 
 /// A view has events, and so waits for a confirmation. An error waits behind such a view.
 void send_to_feed(state_moved news, const replica_view& group, replica_out& o) {
+  news.may_hide_events = group.may_hide_events;
   auto* confirmation = group.confirmation;
   if (confirmation == nullptr || confirmation->is_open() || (!news.view && !confirmation->holds_messages()))
     return o.send_now(group.self(), std::move(news));

@@ -78,12 +78,16 @@ bool effects_driver::stamp(std::vector<command>& fresh, std::vector<command>& un
   return !asked;
 }
 
+void effects_driver::read_head(const store_view& state, log_index next) {
+  head_ = read_effects_head(actor_service_rows{state});
+  read_at_ = next;
+  has_secret_ = head_.has_secret();
+  has_erasures_ = head_.has_erasures();
+}
+
 effects_driver::output effects_driver::step(const store_view& state, std::span<const member> members,
                                             duration patience, time_point now) {
   const actor_service_rows rows{state};
-  head_ = read_effects_head(rows);
-  has_secret_ = head_.has_secret();
-  has_erasures_ = head_.has_erasures();
   output out;
   if (head_.paused()) {
     stop();
@@ -148,6 +152,7 @@ std::vector<payload> effects_driver::offer_time_zones(const store_view& state,
 
 void effects_driver::stop() {
   head_.Clear();
+  read_at_.reset();
   ticking_.rest();
   carrying_.rest();
   courier_.stop();

@@ -47,7 +47,11 @@ public:
   [[nodiscard]] bool stamp(std::vector<command>& fresh, std::vector<command>& unstamped,
                            const state_machine& machine, std::span<const member> members);
 
-  /// `state` is the replica's whole store. \pre this node is one of `members`, and `clock` has its time
+  /// `state` is the replica's whole store, and `next` its first batch that is not executed.
+  void read_head(const store_view& state, log_index next);
+  /// False only if `read_head` has seen that the state at this index has none.
+  [[nodiscard]] bool may_have_erasures(log_index next) const { return has_erasures_ || read_at_ != next; }
+  /// \pre `read_head` has seen this state, this node is one of `members`, and `clock` has its time
   [[nodiscard]] output step(const store_view& state, std::span<const member> members, duration patience,
                             time_point now);
   /// Returns a command that records more of this program's schema, if one is due. Stops the node if another program has
@@ -70,7 +74,7 @@ public:
   /// The time until the earliest timer of the last `step` is due, at most a day.
   [[nodiscard]] std::optional<duration> until_next_timer(std::span<const member> members);
 
-  /// False until `step` has seen that the group has its secret.
+  /// False until `read_head` has seen that the group has its secret.
   [[nodiscard]] bool has_secret() const { return has_secret_; }
   /// Frequent calls of these two are cheap.
   [[nodiscard]] erasure_duty sweep_erasures(const store_view& state,
@@ -89,6 +93,7 @@ private:
   setup setup_;
   majority_clock clock_;
   effect_wire::Head head_;
+  std::optional<log_index> read_at_;
   std::uint64_t requests_ = 0;
   node_id first_{};
   bool is_slow_ = false;

@@ -196,6 +196,7 @@ TEST_CASE("another member delivers a message that waits while later ones are ack
     tables.head().set_acks(number);
     tables.head().set_courier(1);
     tables.save();
+    second.read_head(whole, {});
     CHECK(second.step(whole, three_members(), 500ms, number * 100ms).requests.empty() == (number < 6));
   }
 }
@@ -279,6 +280,7 @@ TEST_CASE("a shard that lags in an actor's version still tells a courier its key
   tables.save();
 
   effects_driver first{{.self = node_id{1}, .versioned_actors = {"worker"}}};
+  first.read_head(whole, {});
   const auto refused = first.step(whole, three_members(), 500ms, 1s).requests.at(0);
   CHECK(awaits_version(refused.body.view(), nothing, 8));
   first.on({refused.id, errc::not_spoken, {}}, 1s);
@@ -301,6 +303,7 @@ TEST_CASE("a question is not proposed in a group below level 8, whose replicas m
     tables.post(letter, false);
     tables.save();
     effects_driver first{{node_id{1}}};
+    first.read_head(whole, {});
     const auto deliver = first.step(whole, three_members(), 500ms, 1s).requests.at(0).body;
     CHECK(awaits_version(deliver.view(), nothing, 7) == is_question);
     CHECK(!awaits_version(deliver.view(), nothing, 8));
