@@ -101,6 +101,27 @@ TEST_CASE("a retry of a signal gets the same response, also after a timeout and 
   CHECK(contains(*send_guess(o, 2, {"other"}), "has ended"));
 }
 
+TEST_CASE("a retry of a signal does not reach the successor of an erased run") {
+  office o{add_guesses};
+  o.start("a");
+  CHECK(*send_guess(o, 2, {"k"}) == "2");
+  REQUIRE(o.cluster.call(o.runs, Say{"a", "done"}));
+  SUBCASE("erased as a run") {
+    REQUIRE(o.cluster.call(o.runs, quorate::erase_run{"a"}));
+  }
+  SUBCASE("erased by a prefix") {
+    REQUIRE(o.cluster.erase_prefix<script>("script", "a") == 1U);
+  }
+  CHECK(contains(*send_guess(o, 2, {"k"}), "erased"));
+  o.start("a");
+  // The sweep ends meanwhile.
+  o.cluster.run_for(20s);
+  CHECK(contains(*send_guess(o, 2, {"k"}), "erased"));
+  CHECK(*send_guess(o, 4, {"other"}) == "4");
+  o.cluster.skip(25h);
+  CHECK(*send_guess(o, 2, {"k"}) == "6");
+}
+
 TEST_CASE("a signal without a response is rejected when its run ends or restarts") {
   office o{add_guesses};
   o.start("a");

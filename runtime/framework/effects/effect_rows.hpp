@@ -102,7 +102,8 @@ inline constexpr std::string_view secret = "\1a";
 inline constexpr std::string_view time_zone = "\1g";  ///< + name: a TimeZone
 /// An Erasures. It exists from a group's first mark on.
 inline constexpr std::string_view erasures = "\1x";
-inline constexpr std::string_view erasure_mark = "\1j";  ///< + "ACTOR/KEY": an ErasureMark
+/// + "ACTOR/KEY", or + "/" + the hash of a signal's ID: an ErasureMark
+inline constexpr std::string_view erasure_mark = "\1j";
 /// Changes whenever readers must no longer get events that they could have got before.
 inline constexpr std::string_view hidden_version = "\1b";
 /// Never stored. A view for queries returns its node's estimate of the time under this key.

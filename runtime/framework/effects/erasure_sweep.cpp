@@ -163,10 +163,10 @@ private:
           marks_.bound_of_prefixes(std::string_view{key}.substr(effect_rows::erasure_mark.size()));
       const auto is_cleared =
           cleared.time_ms() <= summary_.pass_hides_ms() || cleared.event_last() <= wider.event_last();
-      if (mark.erased().index() >= summary_.pass() || !is_cleared)
+      if (mark.erased().index() >= summary_.pass() || !is_cleared || mark.kept_until_ms() > head().now_ms())
         continue;
       rows_.erase(std::move(key));
-      summary_.set_marks(summary_.marks() - 1);
+      summary_.set_marks(summary_.marks() - (mark.kept_until_ms() == 0 ? 1 : 0));
     }
     if (summary_.from() != to)
       return;

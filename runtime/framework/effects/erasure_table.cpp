@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/framework/effects/erasure_table.hpp"
 
+#include "actors/hash.hpp"
+#include "actors/idempotency_key.hpp"
 #include "runtime/state/store_keys.hpp"
 
 #include <algorithm>
@@ -11,6 +13,10 @@ namespace {
 
 std::string mark_row_of(std::string_view key) {
   return std::string{effect_rows::erasure_mark}.append(key);
+}
+
+std::string signal_row_of(const effect_wire::Address& owner, std::string_view id) {
+  return mark_row_of('/' + ordered_key(hash_bytes(hash_bytes(0, qualified_key(owner)), id)));
 }
 
 effect_wire::Erasures read_erasures(const store_view& rows, const effect_wire::Head& head) {
@@ -86,6 +92,17 @@ bool erasure_table::erase_prefix(const std::string& actor, const std::string& pr
   *mark.mutable_erased() = bound_at(head_.event_last());
   save_erasure(summary);
   return true;
+}
+
+void erasure_table::keep_signal_id(const effect_wire::Address& owner, std::string_view id) {
+  effect_wire::ErasureMark mark;
+  mark.set_kept_until_ms(head_.now_ms() + idempotency_key::kept_ms);
+  rows_.put(signal_row_of(owner, id), mark.SerializeAsString());
+}
+
+bool erasure_table::has_signal_id(const effect_wire::Address& owner, std::string_view id) const {
+  const auto row = head_.has_erasures() ? rows_.get(signal_row_of(owner, id)) : std::nullopt;
+  return row && effect_rows::parse<effect_wire::ErasureMark>(*row).kept_until_ms() > head_.now_ms();
 }
 
 erasure_marks::erasure_marks(const store_view& rows, const effect_wire::Head& head)

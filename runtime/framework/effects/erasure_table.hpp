@@ -26,6 +26,9 @@ public:
   void erase(const effect_wire::Address& owner);
   /// The same for all keys with this prefix. Returns false, and does nothing, at `limits::erased_prefixes_max`.
   [[nodiscard]] bool erase_prefix(const std::string& actor, const std::string& prefix);
+  /// Keeps a hash of the ID of a signal to an erased run, for the lifetime of an idempotency key.
+  void keep_signal_id(const effect_wire::Address& owner, std::string_view id);
+  [[nodiscard]] bool has_signal_id(const effect_wire::Address& owner, std::string_view id) const;
 
   [[nodiscard]] effect_wire::Erasures read() const;
   void save(const effect_wire::Erasures& summary);

@@ -24,6 +24,8 @@ inline constexpr std::uint32_t strict_runs_level = 10;
 
 /// The value of an entity that holds its Run.
 inline constexpr std::string_view run_value = "run";
+/// The map of an entity whose keys are the IDs of the awaited signals that its run has had.
+inline constexpr std::string_view known_signals_map = "signal IDs";
 /// The only maps of a workflow that belong to no entity. Their keys are those of runs.
 inline constexpr std::string_view stopped_runs_map = "stopped runs";
 inline constexpr std::string_view task_runs_map = "runs with tasks";

@@ -10,6 +10,7 @@
 #include "runtime/framework/effects/group_secret.hpp"
 #include "runtime/framework/effects/singleton_leases.hpp"
 #include "runtime/framework/effects/workflow_requests.hpp"
+#include "runtime/framework/host/key_erasure.hpp"
 #include "runtime/framework/replicated/actor_features.hpp"
 #include "runtime/framework/replicated/pool_interface.hpp"
 #include "runtime/framework/replicated/trace_link.hpp"
@@ -247,8 +248,15 @@ void command_effects::end_entity(const handler_call& by) {
 }
 
 void command_effects::erase_traces(const handler_call& by) {
-  if (rows_.level() >= erasure_level)
-    erasure_table{rows_, tables().head(), cause_.index}.erase(address_of(by));
+  if (rows_.level() < erasure_level)
+    return;
+  erasure_table marks{rows_, tables().head(), cause_.index};
+  mark_as_erased(by, marks);
+}
+
+bool command_effects::is_erased_signal(const handler_call& by, std::string_view id) {
+  return rows_.level() >= erasure_level &&
+         erasure_table{rows_, tables().head(), cause_.index}.has_signal_id(address_of(by), id);
 }
 
 void command_effects::set_aside(const handler_call& by, effect_wire::Letter letter) {

@@ -101,8 +101,10 @@ public:
   /// Whether the sender may be an authenticated user who is no administrator.
   [[nodiscard]] bool is_restricted() const { return cause_.who.is_checked && !cause_.who.is_admin; }
   [[nodiscard]] effect_wire::Head& head() { return tables().head(); }
-  /// Erases the events, dead letters and remembered responses of the call's key.
+  /// Erases the events, dead letters and remembered responses of the call's key. \pre its entity is not cleared yet
   void erase_traces(const handler_call& by);
+  /// Whether an erased run with the call's key has had the signal with this ID.
+  [[nodiscard]] bool is_erased_signal(const handler_call& by, std::string_view id);
   /// Keeps a message for the call's key as a dead letter.
   void set_aside(const handler_call& by, effect_wire::Letter letter);
   /// Throws unless the group has `workflows_level`.

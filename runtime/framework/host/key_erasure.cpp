@@ -2,7 +2,6 @@
 #include "runtime/framework/host/key_erasure.hpp"
 
 #include "actors/wording.hpp"
-#include "runtime/framework/effects/erasure_table.hpp"
 #include "runtime/framework/effects/workflow_requests.hpp"
 #include "runtime/framework/host/actor_split.hpp"
 #include "runtime/framework/host/entity_admin.hpp"
@@ -15,6 +14,8 @@ namespace quorate {
 namespace {
 
 constexpr std::size_t erased_keys_max = 1'000;  ///< in one command
+/// A command takes no further key once it has kept so many.
+constexpr std::size_t kept_signal_ids_max = 10'000;
 
 /// Returns the first keys with the prefix that have an entity, or else those that have only timers.
 std::vector<std::string> keys_with_prefix(const handler_call& call, const std::string& prefix) {
@@ -45,6 +46,20 @@ bool has_unfinished_run(const handler_call& call) {
 
 }  // namespace
 
+std::size_t mark_as_erased(const handler_call& call, erasure_table& marks) {
+  effect_wire::Address owner;
+  owner.set_actor(std::string{call.actor});
+  owner.set_key(std::string{call.key.value_or("")});
+  marks.erase(owner);
+  if (actor_features::version_for_actors(call.rows, call.actor, workflow_messages::wake) == 0)
+    return 0;
+  const auto signals = detail::collection::of_entity(call, detail::collection::kind::map, known_signals_map)
+                           .scan({}, {}, {}, SIZE_MAX, false);
+  for (const auto& [id, row] : signals)
+    marks.keep_signal_id(owner, id);
+  return signals.size();
+}
+
 machine_answer erase_keys(const effect_wire::Repair& request, machine_state& rows, const group_location& at,
                           std::uint64_t time_ms, log_index index) {
   const auto& of = request.of();
@@ -68,15 +83,18 @@ machine_answer erase_keys(const effect_wire::Repair& request, machine_state& row
   erasure_table marks{rows, tables.head(), index};
   effect_wire::Repaired result;
   result.set_is_known(true);
+  std::size_t signal_ids = 0;
   for (const auto& key : keys) {
+    if (signal_ids >= kept_signal_ids_max)
+      break;
     effect_wire::Address owner;
     owner.set_actor(of.actor());
     owner.set_key(key);
     call.key = key;
     result.set_count(result.count() + (detail::collection::first_entity(call, key) == key ? 1 : 0));
+    signal_ids += mark_as_erased(call, marks);
     detail::collection::clear_entity(call);
     tables.cancel_all(owner);
-    marks.erase(owner);
   }
   // The last mark covers the keys that have left only events.
   if (!of.has_key() &&

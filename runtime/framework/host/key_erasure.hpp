@@ -2,9 +2,13 @@
 // An administrator's erasure of an entity or a run, or of all with a prefix.
 #pragma once
 
+#include "runtime/framework/effects/erasure_table.hpp"
 #include "runtime/framework/host/command_effects.hpp"
 
 namespace quorate {
+
+/// Marks the call's key as erased, and keeps the IDs of its run's signals. Returns how many those are. \pre its entity is not cleared yet
+std::size_t mark_as_erased(const handler_call& call, erasure_table& marks);
 
 /// Applies ERASE_KEYS. The response is a Repaired that counts the entities. A prefix may take several commands, so repeat it while
 /// that has `next`. A run that has not ended makes the command fail without a change.

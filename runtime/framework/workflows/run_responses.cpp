@@ -3,13 +3,13 @@
 
 #include "actors/hash.hpp"
 #include "actors/idempotency_key.hpp"
+#include "runtime/framework/effects/workflow_requests.hpp"
 
 namespace quorate {
 
 namespace {
 
 constexpr std::string_view open_signals_map = "open signals";
-constexpr std::string_view known_signals_map = "signal IDs";
 constexpr std::string_view responded_signals_map = "responded";
 constexpr std::string_view expiring_signals_map = "expiring signal IDs";
 
@@ -28,6 +28,11 @@ std::string run_responses::own_id() {
 
 std::uint64_t run_responses::own_digest(const std::string& type) const {
   return hash_bytes(hash_bytes(0, type), store_.call().message);
+}
+
+void run_responses::refuse_retry_to_erased_run() {
+  if (const auto id = own_id(); !id.empty() && effects_.is_erased_signal(store_.call(), id))
+    throw effect_refused{errc::compacted, std::string{failure_texts::erased_response}};
 }
 
 bool run_responses::is_retry(const std::string& type) {

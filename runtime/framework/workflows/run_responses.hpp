@@ -14,6 +14,8 @@ class run_responses {
 public:
   run_responses(command_effects& effects, run_store& store) : effects_(effects), store_(store) {}
 
+  /// Throws `effect_refused` if an erased run with this key has had the turn's signal.
+  void refuse_retry_to_erased_run();
   /// Whether the run knows the turn's signal already. Throws `effect_refused` if its ID was that of another.
   [[nodiscard]] bool is_retry(const std::string& type);
   /// Notes the turn's signal.

@@ -160,6 +160,8 @@ bool run_turn::signal(const std::string& type) {
   if (!is_awaited && effects_.envelope() != nullptr && effects_.envelope()->signal_id)
     throw effect_refused{errc::invalid_command,
                          "The signal " + quoted(type) + " has no response in this cluster's program."};
+  if (is_awaited)
+    responses_.refuse_retry_to_erased_run();
   start_for_signal();
   require_run();
   if (is_awaited && responses_.is_retry(type))
@@ -315,8 +317,8 @@ bool run_turn::erase() {
   if (!has_ended(run_))
     throw rejection{"The run has not ended, so it cannot be erased. Cancel or terminate it first."};
   progress_.cancel_timer();
-  detail::collection::clear_entity(call_);
   effects_.erase_traces(call_);
+  detail::collection::clear_entity(call_);
   return false;
 }
 
