@@ -86,8 +86,15 @@ int run_workflow_result(const invocation& args) {
     return request{.target = "/result" + run_query(args.text("key"), {{"timeout_ms", wait_ms}}),
                    .long_answer = true};
   });
-  if (!response)
-    throw unanswered{"the run has not ended within --timeout; see `quorate workflow show`"};
+  if (!response) {
+    const auto run = parse_object(
+        ask_workflow(args, workflow_settings(args), {.target = "/run" + run_query(args.text("key"), {})})
+            .body);
+    throw unanswered{text_of(run, "status") == "stopped"
+                         ? "the run has stopped, and waits for `quorate workflow retry`: " +
+                               text_of(run, "reason")
+                         : "the run has not ended within --timeout; see `quorate workflow show`"};
+  }
   const auto end = parse_object(response->body);
   if (args.as_json())
     print_json(response->body);

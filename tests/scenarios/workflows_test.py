@@ -325,6 +325,8 @@ class OperatorTest(WorkflowCase):
         self.confirmed("sound", 0)
         self.assertEqual(self.trips.result("sound", TIMEOUT_SECONDS), 0)
         self.assertRegex(self.cli("workflow", "list", "trip", "--status=stopped"), r"faulty\tstopped")
+        self.assertRegex(self.cli("workflow", "result", "trip", "faulty", "--timeout=1s", code=4),
+                         "has stopped.*noexcept")
         self.assertRegex(self.cli("doctor", code=1), r'workflow_stopped\t.*"faulty"')
         for node in self.cluster.nodes:
             run = f"{TRIP}/run?key=faulty&consistency=local"
