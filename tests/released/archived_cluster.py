@@ -121,16 +121,18 @@ class ArchivedCluster(Cluster):
                                           json.dumps(self.expected["login"]))
             assert status == 200, answer
             self.token = answer["token"]
+            (self.path / "token").write_text(answer["token"])
 
     def run_cli(self, *arguments: str) -> str:
         """Runs a `quorate` command that must succeed, and returns its output."""
         endpoint = f"--endpoints=http://{self.http_address(self.members[0])}"
-        return subprocess.check_output([self.cli, endpoint, "--timeout=60s", *arguments], cwd=self.path,
-                                       stdin=subprocess.DEVNULL, text=True)
+        login = ["--token-file=token"] if self.token else []
+        return subprocess.check_output([self.cli, endpoint, *login, "--timeout=60s", *arguments],
+                                       cwd=self.path, stdin=subprocess.DEVNULL, text=True)
 
     def raise_level(self) -> None:
         """Raises the feature level to the newest one."""
-        body = json.dumps({"level": newest_level(self.program)})
+        body = json.dumps({"level": newest_level(self.cli.with_name("node_runtime"))})
         self.wait_until("all nodes to report their version", lambda: self.request(
             self.members[0], "/cluster/level?timeout_ms=60000", "PUT", body)[0] == 200)
 

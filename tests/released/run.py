@@ -20,6 +20,7 @@ sys.dont_write_bytecode = True
 import disk_faults  # noqa: E402
 from archived_cluster import PATIENCE_SECONDS, ArchivedCluster, archive_names  # noqa: E402
 from bank_client import GROUP_0, REMIND, REMINDED, Bank, Group, Worker  # noqa: E402
+from cluster import full_run_only  # noqa: E402
 from etcd_json import decoded, encoded, revision  # noqa: E402
 from etcd_mode import fingerprint  # noqa: E402
 
@@ -225,6 +226,24 @@ class ReleasedData(unittest.TestCase):
             self.assert_appends_survive_a_crash(cluster)
             self.assert_contents(cluster)
             self.assert_states_agree(cluster)
+
+    @full_run_only
+    def test_a_purge_reaches_what_the_last_release_has_written(self) -> None:
+        with ArchivedCluster(self.build, f"{LAST_RELEASE}/checkout-killed") as cluster:
+
+            def nodes_with_progress() -> list[str]:
+                return [node for node in cluster.members
+                        if any(b"half of it" in file.read_bytes()
+                               for file in (cluster.path / node).rglob("*") if file.is_file())]
+
+            self.assertEqual(nodes_with_progress(), cluster.members)
+            cluster.open()
+            cluster.raise_level()
+            cluster.run_cli("workflow", "terminate", "checkout", "beats")
+            cluster.run_cli("erase", "checkout", "beats")
+            cluster.run_cli("purge", f"--max-wait={PATIENCE_SECONDS}s")
+            cluster.kill()
+            self.assertEqual(nodes_with_progress(), [])
 
     def test_pending_work_of_actors_takes_effect_once(self) -> None:
         with ArchivedCluster(self.build, "154213a/effects-killed") as cluster:

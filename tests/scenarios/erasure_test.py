@@ -4,13 +4,16 @@ import contextlib
 import hashlib
 import itertools
 import json
+import subprocess
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import workflows_test
+from actor_effects_test import fill_disk
 from cluster import TIMEOUT_SECONDS, full_run_only, wait_until
+from full_disk_test import in_private_mounts
 from workflow_control_test import HAGGLE, ControlCase
-from workflows_test import START
+from workflows_test import PROGRAM, START
 
 
 def marker(name):
@@ -155,6 +158,47 @@ class PurgeTest(ErasureCase):
             finally:
                 stop.set()
             writer.result()
+
+    def test_a_purge_covers_the_logs_of_every_protocol(self):
+        self.open(3)
+        texts = []
+        for protocol in "paxos", "raft":
+            self.cli("protocol", protocol)
+            self.node.ok("PUT", "/keyspaces/trips", {"protocol": protocol})
+            self.node.wait_until_stable("trips")
+            texts.append(marker(protocol))
+            self.end_with(protocol, texts[-1])
+            self.client().workflow("errand").start({"trip": protocol})
+            self.client().workflow("errand").terminate(protocol, texts[-1])
+            for actor in "haggle", "errand":
+                self.cli("erase", actor, protocol)
+            self.cli("purge")
+            self.assert_gone(*texts)
+
+    def test_an_erasure_outlasts_a_forced_recovery(self):
+        self.open()
+        text = marker("one")
+        request = self.end_with("one", text)
+        self.cli("erase", "haggle", "one")
+        self.node.stop()
+        subprocess.run([PROGRAM, "--force-new-epoch", f"--data-dir={self.node.directory}"], input=b"demo\n",
+                       env={"WORKFLOWS": "haggling"}, capture_output=True, check=True, timeout=TIMEOUT_SECONDS)
+        self.node.start(**START | {"WORKFLOWS": "haggling"}).wait_until_ready()
+        self.cli("purge")
+        self.assert_gone(text)
+        self.call(*request, once="one", status=410)
+
+    @in_private_mounts
+    def test_a_key_can_be_erased_and_purged_on_a_full_disk(self):
+        self.open(small_disks=True)
+        text = marker("one")
+        self.end_with("one", text)
+        fill_disk(self.node)
+        wait_until("a full disk", lambda: self.node.request("POST", HAGGLE, {"trip": "one"}).status == 507)
+        self.assertEqual(self.cli("erase", "haggle", "one"), "1\n")
+        self.assertEqual(self.events("one"), [])
+        self.cli("purge")
+        self.assert_gone(text)
 
     @full_run_only
     def test_a_purge_waits_until_the_parents_of_a_split_are_gone(self):

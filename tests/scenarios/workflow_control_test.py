@@ -31,8 +31,8 @@ def offer(key, price):
 
 
 class ControlCase(workflows_test.WorkflowCase):
-    def open(self, size=1, tls=False):
-        super().open(size, tls, WORKFLOWS="haggling")
+    def open(self, size=1, tls=False, small_disks=False):
+        super().open(size, tls, small_disks, WORKFLOWS="haggling")
         self.haggle = self.client().workflow("haggle")
 
     def call(self, method, target, body=None, status=200, token=None, once=None):
