@@ -182,7 +182,8 @@ class PurgeTest(ErasureCase):
         self.cli("erase", "haggle", "one")
         self.node.stop()
         subprocess.run([PROGRAM, "--force-new-epoch", f"--data-dir={self.node.directory}"], input=b"demo\n",
-                       env={"WORKFLOWS": "haggling"}, capture_output=True, check=True, timeout=TIMEOUT_SECONDS)
+                       env={"WORKFLOWS": "haggling"}, capture_output=True, check=True,
+                       timeout=TIMEOUT_SECONDS)
         self.node.start(**START | {"WORKFLOWS": "haggling"}).wait_until_ready()
         self.cli("purge")
         self.assert_gone(text)
