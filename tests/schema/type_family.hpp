@@ -7,6 +7,7 @@
 #include "quorate/messages.hpp"
 
 #include <cmath>
+#include <format>
 #include <map>
 #include <set>
 
@@ -152,7 +153,8 @@ void explain(Qualified& value, const std::string& path, meaning& out) {
   } else if constexpr (std::is_same_v<T, std::string>) {
     out[path] = "text " + value;
   } else if constexpr (requires { typename T::period; }) {
-    out[path] = std::to_string(std::chrono::nanoseconds{value}.count()) + " ns";
+    // 64 bits do not hold every value in nanoseconds.
+    out[path] = std::format("{} ns", std::chrono::duration<__int128, std::nano>{value}.count());
   } else if constexpr (requires { value.each_member([](auto&&...) {}); }) {
     value.each_member([&](const char* name, auto& member) { explain(member, path + "." + name, out); });
   } else if constexpr (requires { value.index(); }) {
