@@ -251,7 +251,9 @@ void command_effects::erase_traces(const handler_call& by) {
   if (rows_.level() < erasure_level)
     return;
   erasure_table marks{rows_, tables().head(), cause_.index};
-  mark_as_erased(by, marks);
+  const auto owner = address_of(by);
+  marks.erase(owner);
+  keep_signal_ids(by, owner, marks);
 }
 
 bool command_effects::is_erased_signal(const handler_call& by, std::string_view id) {

@@ -46,13 +46,8 @@ bool has_unfinished_run(const handler_call& call) {
 
 }  // namespace
 
-std::size_t mark_as_erased(const handler_call& call, erasure_table& marks) {
-  effect_wire::Address owner;
-  owner.set_actor(std::string{call.actor});
-  owner.set_key(std::string{call.key.value_or("")});
-  marks.erase(owner);
-  if (actor_features::version_for_actors(call.rows, call.actor, workflow_messages::wake) == 0)
-    return 0;
+std::size_t keep_signal_ids(const handler_call& call, const effect_wire::Address& owner,
+                            erasure_table& marks) {
   const auto signals = detail::collection::of_entity(call, detail::collection::kind::map, known_signals_map)
                            .scan({}, {}, {}, SIZE_MAX, false);
   for (const auto& [id, row] : signals)
@@ -72,7 +67,8 @@ machine_answer erase_keys(const effect_wire::Repair& request, machine_state& row
     call.is_foreign = foreign_row_test(at.shard, at.shards, rows);
   const auto keys =
       of.has_key() ? std::vector<std::string>{of.key()} : keys_with_prefix(call, request.name());
-  if (actor_features::version_for_actors(rows, of.actor(), workflow_messages::wake) != 0)
+  const auto is_workflow = actor_features::version_for_actors(rows, of.actor(), workflow_messages::wake) != 0;
+  if (is_workflow)
     for (const auto& key : keys)
       if (call.key = key; has_unfinished_run(call))
         return {errc::precondition_failed,
@@ -92,7 +88,9 @@ machine_answer erase_keys(const effect_wire::Repair& request, machine_state& row
     owner.set_key(key);
     call.key = key;
     result.set_count(result.count() + (detail::collection::first_entity(call, key) == key ? 1 : 0));
-    signal_ids += mark_as_erased(call, marks);
+    marks.erase(owner);
+    if (is_workflow)
+      signal_ids += keep_signal_ids(call, owner, marks);
     detail::collection::clear_entity(call);
     tables.cancel_all(owner);
   }

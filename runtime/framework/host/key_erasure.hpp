@@ -7,8 +7,9 @@
 
 namespace quorate {
 
-/// Marks the call's key as erased, and keeps the IDs of its run's signals. Returns how many those are. \pre its entity is not cleared yet
-std::size_t mark_as_erased(const handler_call& call, erasure_table& marks);
+/// Keeps the IDs of the signals that the call's run has had, and returns their number. \pre its entity is not cleared yet
+std::size_t keep_signal_ids(const handler_call& call, const effect_wire::Address& owner,
+                            erasure_table& marks);
 
 /// Applies ERASE_KEYS. The response is a Repaired that counts the entities. A prefix may take several commands, so repeat it while
 /// that has `next`. A run that has not ended makes the command fail without a change.
