@@ -20,6 +20,19 @@ std::optional<Query> parsed_query(const actor_envelope& envelope, std::string_vi
              : std::nullopt;
 }
 
+actor_request beat_request(std::string_view workflow, std::string_view key, const effect_wire::Ticket& task,
+                           workflow_wire::Extension::Heartbeat beat) {
+  workflow_wire::Extension extension;
+  *beat.mutable_ticket() = task;
+  *extension.mutable_heartbeat() = std::move(beat);
+  return make_actor_request({workflow, workflow_messages::task_done, key, encode_extension(extension)},
+                            false);
+}
+
+bool is_query_of_queue(const actor_envelope& query) {
+  return query.message_name == workflow_messages::show && is_queue_message(query.message);
+}
+
 }  // namespace
 
 std::vector<detail::collection_split> workflow_split_rules() {
@@ -60,7 +73,7 @@ std::vector<access_need> further_workflow_needs(const actor_envelope& command) {
 
 bool asks_for_more_than_status(const actor_envelope& query) {
   const auto show = parsed_query<workflow_wire::Show>(query, workflow_messages::show);
-  return show && (show->with_details() || show->with_steps() || show->has_task());
+  return show ? show->with_details() || show->with_steps() || show->has_task() : is_query_of_queue(query);
 }
 
 bool lists_steps(const workflow_wire::List& list) {
@@ -70,6 +83,8 @@ bool lists_steps(const workflow_wire::List& list) {
 std::optional<std::vector<access_need>> workflow_query_needs(const actor_envelope& query) {
   const std::string actor{query.actor};
   const std::vector<access_need> all_keys{{access_verb::read, 0, actor + '/', actor + '0'}};
+  if (is_query_of_queue(query))
+    return all_keys;
   if (const auto show = parsed_query<workflow_wire::Show>(query, workflow_messages::show))
     return show->with_details() ? std::nullopt : std::optional{all_keys};
   const auto list = parsed_query<workflow_wire::List>(query, workflow_messages::list);
@@ -91,12 +106,25 @@ actor_request task_check_request(std::string_view workflow, std::string_view key
 
 actor_request heartbeat_request(std::string_view workflow, std::string_view key,
                                 const effect_wire::Ticket& task, std::optional<std::string_view> progress) {
-  workflow_wire::Extension extension;
-  *extension.mutable_heartbeat()->mutable_ticket() = task;
+  workflow_wire::Extension::Heartbeat beat;
   if (progress)
-    extension.mutable_heartbeat()->set_progress(std::string{*progress});
-  return make_actor_request({workflow, workflow_messages::task_done, key, encode_extension(extension)},
-                            false);
+    beat.set_progress(std::string{*progress});
+  return beat_request(workflow, key, task, std::move(beat));
+}
+
+actor_request deferral_request(std::string_view workflow, std::string_view key,
+                               const effect_wire::Ticket& task) {
+  workflow_wire::Extension::Heartbeat beat;
+  beat.set_defers(true);
+  return beat_request(workflow, key, task, std::move(beat));
+}
+
+actor_request overdue_request(std::string_view workflow, std::string_view key,
+                              const effect_wire::Ticket& task, std::uint64_t timeout_ms, bool counts) {
+  workflow_wire::Extension::Heartbeat beat;
+  beat.set_overdue_ms(timeout_ms);
+  beat.set_counts_overdue(counts);
+  return beat_request(workflow, key, task, std::move(beat));
 }
 
 std::optional<workflow_wire::TaskState> task_state_in(std::string_view response) {

@@ -21,6 +21,8 @@ inline constexpr std::uint32_t lasting_signal_keys_level = 10;
 
 /// The feature level from which a run drops no work; see Run.is_strict.
 inline constexpr std::uint32_t strict_runs_level = 10;
+/// The feature level from which tasks wait in queues, and are no events.
+inline constexpr std::uint32_t task_queues_level = 10;
 
 /// The value of an entity that holds its Run.
 inline constexpr std::string_view run_value = "run";
@@ -60,12 +62,17 @@ inline constexpr std::uint64_t kept_responses_max = 1'000;  ///< of `run_bytes_m
 [[nodiscard]] inline bool is_extension(std::string_view body) {
   return body.starts_with('\0');
 }
+/// Precedes a queue_wire::Message in the body of such a message. It is a malformed Extension, which earlier releases refuse.
+inline constexpr std::string_view queue_message_tag{"\0\0", 2};
+[[nodiscard]] inline bool is_queue_message(std::string_view body) {
+  return body.starts_with(queue_message_tag);
+}
 /// Encodes the command that erases an ended run.
 [[nodiscard]] actor_request erase_run_request(std::string_view workflow, std::string_view key);
 
 /// Returns the rights that a command needs besides `write` for its key.
 [[nodiscard]] std::vector<access_need> further_workflow_needs(const actor_envelope& command);
-/// Whether a query is a Show for which `read` for its key is not enough.
+/// Whether a query is a Show for which `read` for its key is not enough. That holds for all that concern a queue.
 [[nodiscard]] bool asks_for_more_than_status(const actor_envelope& query);
 /// Whether the reports of this list have their open steps.
 [[nodiscard]] bool lists_steps(const workflow_wire::List& list);
@@ -83,7 +90,14 @@ inline constexpr std::uint64_t kept_responses_max = 1'000;  ///< of `run_bytes_m
 [[nodiscard]] actor_request heartbeat_request(std::string_view workflow, std::string_view key,
                                               const effect_wire::Ticket& task,
                                               std::optional<std::string_view> progress);
-/// Reads the response to either. Nothing if the run has abandoned the attempt.
+/// Encodes a worker's report that another process is to complete the task. Below feature level 10 it is a heartbeat.
+[[nodiscard]] actor_request deferral_request(std::string_view workflow, std::string_view key,
+                                             const effect_wire::Ticket& task);
+/// Encodes a worker's report that its handler has not ended in time; see Heartbeat.overdue_ms.
+[[nodiscard]] actor_request overdue_request(std::string_view workflow, std::string_view key,
+                                            const effect_wire::Ticket& task, std::uint64_t timeout_ms,
+                                            bool counts);
+/// Reads the response to one of these. Nothing if the run has abandoned the attempt.
 [[nodiscard]] std::optional<workflow_wire::TaskState> task_state_in(std::string_view response);
 
 /// Returns the text by which a worker names this task. It is no credential: the worker's rights are checked.

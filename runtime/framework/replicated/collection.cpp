@@ -59,6 +59,11 @@ std::string collection::entities_of(std::string_view actor) {
   return prefix;
 }
 
+std::string collection::queues_of(std::string_view actor) {
+  // The letter precedes that of entities, behind which an actor has only its own collections.
+  return std::string{actor}.append({'\0', 'd'});
+}
+
 collection collection::of_entity(const handler_call& call, kind what, std::string_view name) {
   collection rows{call, what, name};
   const auto prefix = entity_prefix(call);

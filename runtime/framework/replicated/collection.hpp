@@ -32,6 +32,8 @@ public:
   /// What the rows of one of an actor's own collections begin with, and what those of all its entities do.
   [[nodiscard]] static std::string prefix_of(std::string_view actor, kind what, std::string_view name);
   [[nodiscard]] static std::string entities_of(std::string_view actor);
+  /// The same for the task queues of a workflow. As for an entity, the encoded key follows.
+  [[nodiscard]] static std::string queues_of(std::string_view actor);
 
   [[nodiscard]] std::optional<std::string> get(std::string_view key) const;
   /// Returns up to `limit` entries whose keys start with `prefix` and lie in [from, to).
