@@ -83,6 +83,7 @@ struct event_info {
   std::string id = {};
   std::uint32_t shard = 0;
   /// For a worker: grows whenever another process takes over the shard, also after a restore, so it can serve as a fencing token.
+  /// For a task, it grows each time that a worker gets it.
   std::uint64_t epoch = 0;
   std::uint32_t attempt = 0;  ///< of a workflow's task, from 1 on; 0 for any other event
   std::string task = {};      ///< names that attempt for `serve_tasks`
@@ -103,7 +104,7 @@ struct follow_options {
   std::optional<std::uint64_t> from = {};
 };
 
-/// Settings of `cluster_access::consume`.
+/// Settings of `cluster_access::consume`. docs/guides/workflow-tasks.md says what they mean for `serve_tasks`.
 struct consumer_options {
   /// A new consumer skips the events from before the call. An existing one continues at its cursor.
   bool start_at_newest = false;
@@ -117,6 +118,8 @@ struct consumer_options {
   /// stored before it begins, which costs a write. 0: it is repeated for ever. Needs feature level 8.
   /// A worker that passes on a handle's `not_executed` uses no attempt.
   std::uint32_t attempts_max = 0;
+  /// Only for `serve_tasks`: see task_options::queue.
+  std::string queue = {};
 };
 
 namespace detail {

@@ -235,12 +235,13 @@ const std::shared_ptr<backend>& cluster_access::connection() const {
   return registry_->connection;
 }
 
-subscription cluster_access::start_reader(event_reader_setup setup) {
+subscription cluster_access::start_reader(event_reader_setup setup,
+                                          const std::function<caf::actor(event_reader_setup)>& spawn) {
   const std::lock_guard lock{registry_->mutex};
   if (drive_)
     registry_->simulated_receivers.push_back(setup.receiver.address());
   setup.holder = registry_->seeds.next();
-  const auto source = spawn_event_reader(system_, std::move(setup));
+  const auto source = spawn ? spawn(std::move(setup)) : spawn_event_reader(system_, std::move(setup));
   return {source.id(), 0, source};
 }
 

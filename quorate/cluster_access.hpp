@@ -289,15 +289,16 @@ public:
     });
   }
 
-  /// Makes `worker` handle the workflow's tasks of one type, as requests `(Task, event_info)` that return Result. An error
-  /// other than `not_executed` counts as one failure of the task; see also `reject_task`. Otherwise it is like `consume_async`.
+  /// Makes `worker` handle the workflow's tasks of one type, as requests `(Task, event_info)` that return Result. Any number of
+  /// processes may call it, and `consumer` names them in lists. An error other than `not_executed` counts as one failure of the
+  /// task; see also `reject_task`. It returns and ends like `consume_async`. The last argument is for `make_pool_worker`.
   template <class Flow, class Task, class Result = void, class Receiver>
   subscription serve_tasks(const std::string& name, const std::string& consumer, const Receiver& worker,
-                           consumer_options options = {}) {
-    return start_task_worker(
-        keyspace_for<Flow>(), name, consumer, detail::event_type_of<Task>(),
-        {caf::actor_cast<caf::actor>(worker), detail::result_name<Result>(), &detail::request_task<Result>},
-        options);
+                           const consumer_options& options = {}, const detail::task_pool& pool = {}) {
+    return start_task_worker(keyspace_for<Flow>(), name, consumer, detail::event_type_of<Task>(),
+                             {caf::actor_cast<caf::actor>(worker), detail::result_name<Result>(),
+                              &detail::request_task<Result>, pool},
+                             options);
   }
 
   /// The handles of the key-value store and the log. See quorate/builtin.hpp.
@@ -393,7 +394,7 @@ public:
   /// but a worker with only some of them is refused. One reachable shard is enough to begin.
   template <class Class, class Event, class... More, class Receiver>
   caf::expected<subscription> consume(const std::string& name, const std::string& consumer,
-                                      const Receiver& worker, consumer_options options = {}) {
+                                      const Receiver& worker, const consumer_options& options = {}) {
     return read_events(keyspace_for<Class>(), name, consumer,
                        {detail::event_type_of<Event>(), detail::event_type_of<More>()...},
                        caf::actor_cast<caf::actor>(worker), options);
@@ -402,7 +403,7 @@ public:
   /// `worker` as `subscription_ended`. Throws std::invalid_argument if `worker` is null.
   template <class Class, class Event, class... More, class Receiver>
   subscription consume_async(const std::string& name, const std::string& consumer, const Receiver& worker,
-                             consumer_options options = {}) {
+                             const consumer_options& options = {}) {
     return start_worker(keyspace_for<Class>(), name, consumer,
                         {detail::event_type_of<Event>(), detail::event_type_of<More>()...},
                         caf::actor_cast<caf::actor>(worker), options);
@@ -473,7 +474,7 @@ private:
   caf::expected<subscription> read_events(const std::string& keyspace, const std::string& actor,
                                           const std::optional<std::string>& consumer,
                                           const std::vector<detail::event_type>& types, caf::actor receiver,
-                                          consumer_options options = {});
+                                          const consumer_options& options = {});
   caf::expected<subscription> follow_entity(const std::string& keyspace, const std::string& actor,
                                             const std::string& key,
                                             const std::vector<detail::event_type>& types, caf::actor receiver,
@@ -482,18 +483,24 @@ private:
   caf::expected<std::uint32_t> count_shards(const std::string& keyspace);
   subscription start_worker(const std::string& keyspace, const std::string& actor,
                             const std::string& consumer, const std::vector<detail::event_type>& types,
-                            caf::actor receiver, consumer_options options);
+                            caf::actor receiver, const consumer_options& options);
   subscription start_task_worker(const std::string& keyspace, const std::string& actor,
                                  const std::string& consumer, const detail::event_type& type,
-                                 detail::task_worker worker, consumer_options options);
+                                 detail::task_worker worker, const consumer_options& options);
+  /// Returns the settings of a reader that looks up its shards itself.
+  [[nodiscard]] event_reader_setup worker_setup(const std::string& keyspace, const std::string& actor,
+                                                const std::string& consumer,
+                                                const std::vector<detail::event_type>& types,
+                                                caf::actor receiver, const consumer_options& options);
   /// Returns the position of each group's last event, if it has responded. It waits for the first success, or for `all`.
   caf::expected<std::vector<std::optional<std::uint64_t>>>
   reachable_streams(const std::string& keyspace, const std::string& actor, bool all);
   /// These two check that the reader may begin, and return its start in each group.
   caf::expected<std::vector<std::uint64_t>> start_of_subscriber(const std::string& keyspace,
                                                                 const std::string& actor);
-  caf::expected<std::vector<std::uint64_t>>
-  start_of_consumer(const std::string& keyspace, const event_reader_setup& setup, consumer_options options);
+  caf::expected<std::vector<std::uint64_t>> start_of_consumer(const std::string& keyspace,
+                                                              const event_reader_setup& setup,
+                                                              const consumer_options& options);
   caf::expected<std::uint64_t> erase_keys(const std::string& keyspace, const std::string& actor,
                                           const std::string& text, bool is_prefix);
   caf::expected<void> erase_cursors(const std::string& keyspace, const std::string& actor,
@@ -520,7 +527,9 @@ private:
                                 std::vector<handle_operation> operations, std::chrono::milliseconds timeout,
                                 const std::stop_token& stop = {});
   [[nodiscard]] const std::shared_ptr<backend>& connection() const;
-  [[nodiscard]] subscription start_reader(event_reader_setup setup);
+  /// `spawn` defaults to spawn_event_reader.
+  [[nodiscard]] subscription start_reader(event_reader_setup setup,
+                                          const std::function<caf::actor(event_reader_setup)>& spawn = {});
   /// Returns each group's response to a query for the actors' service.
   [[nodiscard]] caf::expected<std::vector<std::string>> ask_groups(const std::string& keyspace,
                                                                    std::string_view query);

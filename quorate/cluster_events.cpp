@@ -75,6 +75,8 @@ status configure_worker(event_reader_setup& setup, const std::string& consumer,
     return failure{errc::invalid_command, "consumer_options::handler_timeout is " +
                                               std::to_string(options.handler_timeout.count()) +
                                               " ms; it must be from 1 ms to 365 days"};
+  if (!options.queue.empty())
+    return failure{errc::invalid_command, "consumer_options::queue is only for serve_tasks"};
   setup.consumer = consumer;
   setup.start_at_newest = options.start_at_newest;
   setup.concurrency = options.concurrency;
@@ -220,7 +222,7 @@ cluster_access::reachable_streams(const std::string& keyspace, const std::string
 
 caf::expected<std::vector<std::uint64_t>> cluster_access::start_of_consumer(const std::string& keyspace,
                                                                             const event_reader_setup& setup,
-                                                                            consumer_options options) {
+                                                                            const consumer_options& options) {
   auto ends = reachable_streams(keyspace, setup.actor, options.start_at_newest);
   if (!ends)
     return ends.error();
@@ -251,7 +253,8 @@ caf::expected<std::vector<std::uint64_t>> cluster_access::start_of_consumer(cons
 caf::expected<subscription> cluster_access::read_events(const std::string& keyspace, const std::string& actor,
                                                         const std::optional<std::string>& consumer,
                                                         const std::vector<detail::event_type>& types,
-                                                        caf::actor receiver, consumer_options options) {
+                                                        caf::actor receiver,
+                                                        const consumer_options& options) {
   if (!receiver)
     return detail::to_error({errc::invalid_command, "the receiver of the events is a null handle"});
   if (actor.empty())
@@ -304,17 +307,24 @@ caf::expected<subscription> cluster_access::follow_entity(const std::string& key
   return start_reader(std::move(setup));
 }
 
-subscription cluster_access::start_worker(const std::string& keyspace, const std::string& actor,
-                                          const std::string& consumer,
-                                          const std::vector<detail::event_type>& types, caf::actor receiver,
-                                          consumer_options options) {
+event_reader_setup cluster_access::worker_setup(const std::string& keyspace, const std::string& actor,
+                                                const std::string& consumer,
+                                                const std::vector<detail::event_type>& types,
+                                                caf::actor receiver, const consumer_options& options) {
   if (!receiver)
     throw std::invalid_argument{"the receiver of the events is a null handle"};
   auto setup = reader_of(connection(), keyspace, actor, types);
   setup.receiver = std::move(receiver);
   setup.keyspace_to_find = keyspace;
   setup.refusal = configure_worker(setup, consumer, options);
-  return start_reader(std::move(setup));
+  return setup;
+}
+
+subscription cluster_access::start_worker(const std::string& keyspace, const std::string& actor,
+                                          const std::string& consumer,
+                                          const std::vector<detail::event_type>& types, caf::actor receiver,
+                                          const consumer_options& options) {
+  return start_reader(worker_setup(keyspace, actor, consumer, types, std::move(receiver), options));
 }
 
 caf::expected<void> cluster_access::erase_cursors(const std::string& keyspace, const std::string& actor,

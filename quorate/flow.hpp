@@ -89,7 +89,7 @@ public:
     return ask_each<Class>(actor, questions.data(), questions.size(), timeout);
   }
 
-  /// Publishes `task` for a worker (cluster_access::serve_tasks), and waits for its result. The task may be handled more than
+  /// Queues `task` for a worker (cluster_access::serve_tasks), and waits for its result. The task may be handled more than
   /// once, always under the same event_info::id. Its result, of up to 64 KiB, is recorded once.
   template <class Result = void, class Task>
   step_result<Result> perform(const Task& task, const task_options& options = {}) {
@@ -261,6 +261,7 @@ public:
   /// As state::publish, exactly once.
   template <class Event>
   void publish(const Event& event) {
+    static_cast<void>(is_flow_type<false, &message_name<Event>>);
     steps_.take({step_kind::publish, {}, {message_name<Event>()}, 1, event_encoder(&event)});
   }
 
@@ -418,6 +419,8 @@ private:
     static_assert(std::is_void_v<Result> || std::is_arithmetic_v<Result> || caf::has_type_id_v<Result>,
                   "quorate: add the task's result type to QUORATE_MESSAGES");
     detail::record_result_type<Result>();
+    static_cast<void>(is_flow_type<true, &message_name<Task>>);
+    static_cast<void>(is_task_result<&message_name<Task>, &detail::result_name<Result>>);
     return {.kind = step_kind::perform,
             .types = {message_name<Task>()},
             .count = count,
@@ -426,7 +429,10 @@ private:
             .timeout_ms = in_ms(options.timeout),
             .attempts_max = options.attempts_max,
             .pause_ms = options.pause.count(),
-            .heartbeat_ms = in_ms(options.heartbeat_timeout)};
+            .heartbeat_ms = in_ms(options.heartbeat_timeout),
+            .priority = options.priority,
+            .group = options.group,
+            .queue = options.queue};
   }
 
   template <class... Signals>

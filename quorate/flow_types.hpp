@@ -89,7 +89,7 @@ private:
 
 /// Settings of `flow::perform`.
 struct task_options {
-  /// The step fails after this many failures of its task. At least 1.
+  /// The step fails after this many failures of its task, including the deaths of its workers. At least 1.
   std::uint32_t attempts_max = 10;
   /// The wait after the first failure. It doubles with each further one, up to 5 minutes.
   flow_duration pause = std::chrono::seconds{1};
@@ -97,6 +97,13 @@ struct task_options {
   std::optional<flow_duration> timeout = {};
   /// An attempt fails if its worker has begun it, and then sends no `task_heartbeat` for this long. It needs feature level 9.
   std::optional<flow_duration> heartbeat_timeout = {};
+  /// From -100 to 100. A task begins before all waiting ones of its queue with a lower priority.
+  int priority = 0;
+  /// Such as a tenant, in up to 255 bytes. The groups of a queue take turns, and can have limits.
+  std::string group = {};
+  /// Up to 255 bytes; by default the name of the task's type, without its namespace. It needs feature level 10, below which
+  /// `priority` and `group` have no effect.
+  std::string queue = {};
 };
 
 /// Settings of `flow::call` and `flow::call_all`.

@@ -49,6 +49,15 @@ struct workflow_handle_type<caf::typed_actor<Signatures...>, Result> {
                                 caf::result<void>(complete_task), caf::result<void>(fail_task)>;
 };
 
+/// How tasks become calls of a pool.
+struct task_pool {
+  /// Takes the message `(Task, event_info)`. Unset if the worker is an actor.
+  std::function<actor_request(const caf::message& task)> encode = {};
+  std::chrono::milliseconds timeout = {};
+  bool is_idempotent = false;
+  bool has_key = false;  ///< so one call may have to wait while others could begin
+};
+
 /// How a worker of one type of task is called.
 struct task_worker {
   using completion = std::function<void(const caf::expected<std::string>& encoded)>;
@@ -57,6 +66,7 @@ struct task_worker {
   std::string result_type;
   void (*request)(caf::event_based_actor* self, const caf::actor& receiver, caf::message task,
                   const completion& done) = nullptr;
+  task_pool pool = {};  ///< gets the tasks of a queue in place of `receiver`
 };
 
 template <class Result>

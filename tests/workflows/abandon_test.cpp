@@ -48,7 +48,6 @@ TEST_CASE("a worker does not begin a task that no run waits for") {
   };
   serve_squares(o, square);
   CHECK(o.result("waiting") == "25");
-  // A new consumer reads all retained tasks again.
   serve_squares(o, square, {}, "renamed");
   o.cluster.run_for(15s);
   CHECK(begun == std::vector<std::int64_t>{5});

@@ -6,7 +6,9 @@
 #include "runtime/framework/effects/effect_tables.hpp"
 #include "runtime/framework/effects/workflow_requests.hpp"
 #include "runtime/framework/host/actor_host.hpp"
+#include "runtime/framework/queues/queue_rows.hpp"
 #include "runtime/state/machine_view.hpp"
+#include "tests/harness/offered_tasks.hpp"
 #include "tests/workflows/program.hpp"
 
 namespace workflows_test {
@@ -42,8 +44,17 @@ public:
 
   [[nodiscard]] quorate::effect_wire::Task last_task() const {
     namespace layout = quorate::effect_rows;
-    const auto row = rows.get(layout::key(layout::event, quorate::read_effects_head(rows).event_last()));
-    const auto event = layout::parse<quorate::effect_wire::Event>(row.value());
+    const auto head = quorate::read_effects_head(rows);
+    auto event = layout::parse<quorate::effect_wire::Event>(
+        rows.get(layout::key(layout::event, head.event_last())).value_or(""));
+    const quorate::queue_rows queue{rows, "script", "Square"};
+    queue.scan(quorate::queue_table::age, {}, [&](std::string_view, std::string_view id) {
+      event = queue.read<quorate::queue_wire::Task>(quorate::queue_table::task, id).value().event();
+      return true;
+    });
+    for (const auto& offered :
+         quorate::testing::offered_tasks(rows, layout::inbox, head.inbox_first(), head.inbox_next()))
+      event = offered;
     REQUIRE(event.has_task());
     return event.task();
   }

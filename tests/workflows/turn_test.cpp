@@ -86,10 +86,11 @@ TEST_CASE("a worker's report advances its run while the event table is full") {
                      return std::to_string(*flow.perform<std::int64_t>(Square{square}));
                    }};
   REQUIRE(shard.send(Begin{"a", 2}) == errc::ok);
-  // The worker's cursor holds back all events.
+  // A consumer holds back all events, and the outbox is full.
   shard.rows.put(std::string{quorate::effect_rows::consumer} + "script/squarer", "");
   quorate::effect_tables tables{shard.rows};
   tables.head().set_events(quorate::event_retention{}.events_max);
+  tables.head().set_letters(quorate::limits::outbox_letters_max);
   tables.save();
 
   CHECK(shard.send(Begin{"b", 2}) == errc::overloaded);

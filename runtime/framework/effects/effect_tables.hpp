@@ -95,6 +95,12 @@ private:
   return head.letters() >= limits::outbox_letters_max || head.letter_bytes() >= limits::outbox_bytes_max;
 }
 
+/// Whether a Tick would continue the adoption of tasks. That leaves most of the outbox to clients.
+[[nodiscard]] inline bool is_adopting_tasks(const effect_wire::Head& head) {
+  return head.has_task_adoption() && head.letters() < limits::outbox_letters_max / 2 &&
+         head.letter_bytes() < limits::outbox_bytes_max / 2;
+}
+
 /// What the name rows of all timers of an actor start with, and of those with one key.
 [[nodiscard]] std::string timer_names_of(std::string_view actor);
 [[nodiscard]] std::string timer_names_of(const effect_wire::Address& owner);

@@ -27,6 +27,10 @@ bool is_extension_letter(const effect_wire::Letter& letter) {
   return letter.type() == workflow_messages::wake && is_extension(letter.body());
 }
 
+bool is_queue_letter(const effect_wire::Letter& letter) {
+  return letter.type() == workflow_messages::wake && is_queue_message(letter.body());
+}
+
 }  // namespace
 
 effects_driver::setup effects_driver::setup_for(node_id self, const shards::Shard* row,
@@ -191,7 +195,8 @@ std::optional<duration> effects_driver::until_next_timer(std::span<const member>
 
 void effects_driver::run_timers(std::span<const member> members, duration patience, time_point now,
                                 output& out) {
-  const auto has_letters = head_.inbox_first() < head_.inbox_next() && !head_.awaits_split();
+  const auto has_letters =
+      (head_.inbox_first() < head_.inbox_next() || is_adopting_tasks(head_)) && !head_.awaits_split();
   const auto wait = has_letters ? duration{0} : until_next_timer(members);
   out.busy = wait && *wait < awake_before_timer;
   if (wait != duration{0}) {
@@ -242,7 +247,9 @@ void effects_driver::carry_letters(const store_view& rows, std::span<const membe
         if (const auto version = actor_features::version_of(rows, actor); version > 1)
           require(actor, version);
     // A shard may lag behind in its level, and a replica of an older release would execute a question as a message.
-    if (std::ranges::any_of(request.deliver().letters(), is_extension_letter))
+    if (std::ranges::any_of(request.deliver().letters(), is_queue_letter))
+      require(required_level_name, task_queues_level);
+    else if (std::ranges::any_of(request.deliver().letters(), is_extension_letter))
       require(required_level_name, run_control_level);
     else if (std::ranges::any_of(request.deliver().letters(), &effect_wire::Letter::has_ask))
       require(required_level_name, workflows_level);

@@ -32,7 +32,8 @@ struct event_lane {
   std::optional<std::uint64_t> cursor;  ///< as the cluster last reported it
   std::uint64_t epoch = 0;              ///< 0: another process may hold the lease
   instant holds_until{};
-  bool gives_way = false;  ///< it releases the lease, so that another worker can try
+  bool gives_way = false;      ///< it releases the lease, so that another worker can try
+  bool has_long_call = false;  ///< a hand-over then waits, so that the other events need not
   bool claiming = false;
   std::uint64_t claimed_done = 0;  ///< `done` in the last claim
   instant granted_at{};            ///< the last response to a claim

@@ -261,6 +261,11 @@ private:
     const auto is_stuck = again_at <= now;
     if (is_stuck)
       again_at = instant::max();
+    const auto is_wanted = one.epoch != 0 && one.owner != setup_.holder;
+    const auto long_call_at = is_wanted ? attempts_.long_call_at(one) : instant::max();
+    one.has_long_call = long_call_at <= now;
+    if (!one.has_long_call)
+      again_at = std::min(again_at, long_call_at);
     while (!one.rows.empty() && one.rows.front().position() <= one.window.taken())
       pop_row(one);
     if (!is_consumer() ||
@@ -328,6 +333,7 @@ private:
     auto request = consumer_request(setup_.actor, setup_.consumer, setup_.types);
     auto& consume = *request.mutable_consume();
     consume.set_holder(setup_.holder);
+    consume.set_knows_queues(setup_.knows_queues);
     consume.set_epoch(one.epoch);
     const auto& first_group = setup_.groups[one.shard.shard * setup_.groups.size() / lanes_.size()];
     consume.set_start_after(std::min(first_group.after, start_after_max_));

@@ -41,7 +41,8 @@ struct event_reader_setup {
   bool starts_at_oldest = false;  ///< events that were erased before its first one are no gap
   /// Whether the receiver has passed on the error of a request that did not run. Its job then uses no attempt.
   bool (*is_not_executed)(const caf::error&) = [](const caf::error&) { return false; };
-  std::uint64_t wait = 0;  ///< see effect_wire::StreamPosition
+  std::uint64_t wait = 0;     ///< see effect_wire::StreamPosition
+  bool knows_queues = false;  ///< see Consume.knows_queues
 };
 
 /// Selects a shard of a keyspace of actors, or else all of them; group 0 if the name is empty. `shards` is the count

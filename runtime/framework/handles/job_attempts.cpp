@@ -38,7 +38,7 @@ std::uint64_t job_attempts::open(event_lane& one, job& next, instant now) {
   ++next.attempts;
   ++one.calls;
   const auto number = ++calls_sent_;
-  calls_.emplace(number, call{&one, one.round, next.position, now + handler_timeout_});
+  calls_.emplace(number, call{&one, one.round, next.position, now + handler_timeout_, now});
   return number;
 }
 
@@ -89,6 +89,12 @@ job_attempts::instant job_attempts::check_deadlines(event_lane& one, instant now
     }
   }
   return earliest;
+}
+
+job_attempts::instant job_attempts::long_call_at(const event_lane& one) const {
+  constexpr duration long_call_min = std::chrono::seconds{1};
+  const auto oldest = std::ranges::find_if(calls_, [&](const auto& open) { return open.second.of == &one; });
+  return oldest == calls_.end() ? instant::max() : oldest->second.began + long_call_min;
 }
 
 void job_attempts::withdraw_all() {

@@ -30,6 +30,8 @@ public:
   [[nodiscard]] event_lane* finish(std::uint64_t number, const caf::error& error, bool counts, instant now);
   /// Returns the earliest deadline of the lane's calls. If attempts are counted, it first fails those that are overdue.
   [[nodiscard]] instant check_deadlines(event_lane& one, instant now);
+  /// Returns when the lane's oldest open call counts as long; see event_lane::has_long_call.
+  [[nodiscard]] instant long_call_at(const event_lane& one) const;
   /// Ends all open calls without counting their attempts.
   void withdraw_all();
   [[nodiscard]] bool has_open_calls() const { return !calls_.empty(); }
@@ -42,6 +44,7 @@ private:
     std::uint64_t round = 0;
     std::uint64_t position = 0;
     instant deadline{};
+    instant began{};
   };
 
   /// Whether this job may be the one that has ended earlier workers. Two of them never run together, so that it

@@ -28,7 +28,8 @@ bool lane_has_events(const event_lane& one) {
 }  // namespace
 
 bool worker_leases::must_release(const event_lane& one) const {
-  return one.epoch != 0 && (one.gives_way || is_draining_ || (one.owner != 0 && one.owner != holder_));
+  const auto hands_over = one.owner != 0 && one.owner != holder_ && !one.has_long_call;
+  return one.epoch != 0 && (one.gives_way || is_draining_ || hands_over);
 }
 
 std::map<std::uint64_t, std::size_t> worker_leases::shares(instant now) const {

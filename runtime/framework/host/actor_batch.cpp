@@ -19,6 +19,8 @@
 #include "runtime/framework/host/entity_admin.hpp"
 #include "runtime/framework/host/key_erasure.hpp"
 #include "runtime/framework/host/program_schema.hpp"
+#include "runtime/framework/host/queue_host.hpp"
+#include "runtime/framework/host/task_adoption.hpp"
 #include "runtime/framework/replicated/actor_features.hpp"
 #include "runtime/framework/replicated/handler_level.hpp"
 #include "runtime/framework/replicated/pool_interface.hpp"
@@ -229,6 +231,12 @@ machine_answer actor_batch::invoke(const command_type& type, const actor_envelop
       (why.is_client || (type.actor->keyspace && !actor_features::read(state_, envelope.actor).has_moved)))
     if (auto refusal = check_placement(*type.actor, at_, state_, state_.level()))
       return std::move(*refusal);
+  if (type.is_workflow && state_.level() >= task_queues_level && is_for_queue(envelope)) {
+    auto answer = execute_queue_message(envelope, why, state_, at_);
+    work_.bytes += envelope.message.size();
+    static_cast<void>(timer_.lap());
+    return answer;
+  }
   if (guard_ == nullptr)
     return run_and_commit(type, envelope, why, is_local);
   const guarded_call call{envelope.actor, type.handler->name, envelope.key.value_or(""),
@@ -396,6 +404,8 @@ bool actor_batch::tick(std::uint32_t node, std::uint64_t time_ms) {
   const auto before = read_effects_head(state_);
   if (before.paused() || before.awaits_split())
     return false;
+  if (before.has_task_adoption())
+    continue_task_adoption(state_, at_, time_ms, node);
   auto is_unfinished = false;
   for (const auto of_timers : {true, false}) {
     work_ = {};
@@ -472,6 +482,11 @@ machine_answer actor_batch::consume(const effect_wire::Request::Consume& request
                                            "."};
   if (request.name().empty() || request.name().size() > consumer_name_bytes_max)
     return {errc::precondition_failed, "A consumer's name must have 1 to 255 bytes."};
+  const auto* actor = find_actor(actors_, request.actor());
+  const auto is_for_tasks = actor != nullptr && actor->workflow != nullptr && !request.remove() &&
+                            takes_only_tasks(request.types());
+  if (is_for_tasks && state_.level() >= task_queues_level)
+    return refuse_task_consumer(request);
   effect_tables tables{state_};
   if (state_.level() >= shard_split_level)
     if (auto refusal = check_consumed_shards(request, tables.head(), at_.shards))
@@ -496,6 +511,8 @@ machine_answer actor_batch::consume(const effect_wire::Request::Consume& request
   }
   tables.save();
   auto& grant = std::get<effect_wire::Grant>(result);
+  if (is_for_tasks && !request.knows_queues() && grant.epoch() != 0)
+    meters_.outdated.note(request.actor(), request.name(), time_ms);
   grant.set_shards(at_.shards);
   return {errc::ok, grant.SerializeAsString()};
 }

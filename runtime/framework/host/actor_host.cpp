@@ -14,6 +14,8 @@
 #include "runtime/framework/host/actor_split.hpp"
 #include "runtime/framework/host/entity_admin.hpp"
 #include "runtime/framework/host/program_schema.hpp"
+#include "runtime/framework/host/queue_host.hpp"
+#include "runtime/framework/host/task_adoption.hpp"
 #include "runtime/framework/replicated/actor_features.hpp"
 
 namespace quorate {
@@ -165,6 +167,8 @@ machine_answer actor_host::query(std::string_view request, const store_view& vie
   call.fault = &fault;
   if (feature.has_foreign_rows)
     call.is_foreign = foreign_row_test(shard_, shards_, view);
+  if (actor->workflow != nullptr && is_for_queue(*envelope))
+    return answer_queue_query(*envelope, call);
   if (auto* guard = handler_guard::current())
     if (auto refusal = guard->enter({envelope->actor, handler->name, envelope->key.value_or("")}, {}))
       return {errc::invalid_command, std::move(*refusal)};
@@ -281,6 +285,9 @@ bool actor_host::frees_space(const command_view& command) const {
            (request->has_repair() && request->repair().action() != effect_wire::Repair::RETRY);
   }
   const auto envelope = parse_envelope(command.body);
+  // A worker that could not renew its claims would lose them.
+  if (envelope && envelope->message_name == workflow_messages::task_done && is_for_queue(*envelope))
+    return true;
   const auto* handler = envelope ? find_handler(*envelope) : nullptr;
   if (handler == nullptr || !handler->frees_space)
     return false;
@@ -365,6 +372,8 @@ feature_set actor_host::features() const {
 }
 
 void actor_host::enable(const feature_set& common, machine_state& state) const {
+  if (state.level() >= task_queues_level && level_for_queries(state) < task_queues_level)
+    begin_task_adoption(state);
   note_level(state);
   for (const auto& [feature, version] : common)
     if (const auto before = actor_features::read(state, feature); version > before.version) {

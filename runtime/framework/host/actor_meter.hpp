@@ -6,7 +6,12 @@
 #include "runtime/framework/effects/handler_outlet.hpp"
 #include "runtime/framework/replicated/actor_definition.hpp"
 
+#include <algorithm>
+#include <map>
 #include <memory>
+#include <mutex>
+#include <string>
+#include <utility>
 #include <vector>
 
 namespace quorate {
@@ -52,6 +57,27 @@ struct actor_meter {
   }
 };
 
+/// The consumers whose workers read tasks only as events, and so would get none from feature level 10 on. Thread-safe.
+class outdated_workers {
+public:
+  /// By workflow and consumer: the group's time at which such a worker has last held a lease.
+  using sightings = std::map<std::pair<std::string, std::string>, std::uint64_t>;
+
+  void note(const std::string& workflow, const std::string& consumer, std::uint64_t time_ms) {
+    const std::lock_guard lock{mutex_};
+    auto& last_ms = seen_[{workflow, consumer}];
+    last_ms = std::max(last_ms, time_ms);
+  }
+  [[nodiscard]] sightings seen() const {
+    const std::lock_guard lock{mutex_};
+    return seen_;
+  }
+
+private:
+  mutable std::mutex mutex_;
+  sightings seen_;
+};
+
 struct actor_meters {
   using clock_function = time_point (*)();
 
@@ -63,6 +89,7 @@ struct actor_meters {
   std::vector<actor_meter> of;                  ///< in the order of the program's actors
   std::atomic<clock_function> clock = nullptr;  ///< monotonic; set by a node that reports the times
   std::shared_ptr<handler_outlet> outlet = std::make_shared<handler_outlet>();
+  outdated_workers outdated;
 };
 
 /// Times consecutive commands with one reading of the clock each. Without a clock, they take no time.

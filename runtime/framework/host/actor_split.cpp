@@ -82,12 +82,20 @@ split_rules_by_actor enabled_split_rules(const store_view& rows) {
   return rules;
 }
 
+/// Returns the length of the prefix that precedes the encoded key, if the row is one of an entity or a task queue. Otherwise 0.
+std::size_t key_offset_in(std::string_view row) {
+  const auto actor = row.substr(0, row.find('\0'));
+  for (const auto& prefix : {detail::collection::entities_of(actor), detail::collection::queues_of(actor)})
+    if (row.starts_with(prefix))
+      return prefix.size();
+  return 0;
+}
+
 /// Returns the key of the messages that use a row of an entity, or an entry of one of these maps.
 std::optional<std::string> routing_key_of_row(const effect_wire::Pruning& pruning, std::string_view row) {
-  const auto actor = row.substr(0, row.find('\0'));
   std::optional<std::string> key;
-  if (const auto entities = detail::collection::entities_of(actor); row.starts_with(entities))
-    key = leading_message_key(row.substr(entities.size()), collection_split::key_form::string);
+  if (const auto offset = key_offset_in(row); offset != 0)
+    key = leading_message_key(row.substr(offset), collection_split::key_form::string);
   for (const auto& map : pruning.maps())
     if (row.starts_with(map.prefix()))
       key = leading_message_key(row.substr(map.prefix().size()),
@@ -153,8 +161,8 @@ std::string check_first_row(const split_rules_by_actor& rules, const store_view&
     obstacles.push_back("this program has no actor " + quoted(name));
     return std::string{name} + '\1';
   }
-  if (const auto entities = detail::collection::entities_of(name); row.starts_with(entities))
-    return store_keys::end_of(entities);
+  if (const auto offset = key_offset_in(row); offset != 0)
+    return store_keys::end_of(row.substr(0, offset));
   const auto collection = leading_message_key(row.substr(std::min(row.size(), name.size() + 2)),
                                               collection_split::key_form::string);
   if (!collection) {
@@ -295,8 +303,7 @@ status check_prepared_writes(const store_view& rows, const store_batch& writes) 
   batch_state written{&nothing};
   auto has_own_collection = false;
   for (const auto& op : writes.ops())
-    if (op.what == store_batch::op::kind::put && op.key >= actor_rows_begin &&
-        !op.key.starts_with(detail::collection::entities_of(op.key.substr(0, op.key.find('\0'))))) {
+    if (op.what == store_batch::op::kind::put && op.key >= actor_rows_begin && key_offset_in(op.key) == 0) {
       written.put(op.key, {});
       has_own_collection = true;
     }

@@ -298,11 +298,15 @@ std::string command_effects::keyspace_for(const outgoing_message& message, const
   return at_.keyspace;
 }
 
-effect_wire::Letter command_effects::address(const handler_call& by, outgoing_message message) {
+void command_effects::require_room_in_outbox() {
   if (is_outbox_full(tables().head()) && !may_overflow_)
     throw effect_refused{errc::overloaded,
                          "The actors' outbox is full, so the command was not executed. quorate doctor shows "
                          "which messages wait."};
+}
+
+effect_wire::Letter command_effects::address(const handler_call& by, outgoing_message message) {
+  require_room_in_outbox();
   effect_wire::Address to;
   to.set_actor(std::string{message.actor});
   to.set_keyspace(keyspace_for(message, by));
@@ -423,8 +427,7 @@ void command_effects::publish(const handler_call& by, outgoing_message event) {
   publish(by, std::move(event), std::nullopt);
 }
 
-void command_effects::publish(const handler_call& by, outgoing_message event,
-                              std::optional<effect_wire::Task> task) {
+effect_wire::Event command_effects::make_event(const handler_call& by, outgoing_message event) {
   count_effect(event.body.size() + by.key.value_or("").size());
   if (event.event_type != nullptr && rows_.level() >= schema_level) {
     type_record type{rows_, by.actor, stored_place::event, event.type, event.event_type()};
@@ -435,17 +438,41 @@ void command_effects::publish(const handler_call& by, outgoing_message event,
     if (!type.is_recorded())
       type.record(rows_, by.actor, stored_place::event, event.type);
   }
-  event_table events{rows_, tables().head()};
-  if (!events.make_room() && !may_overflow_)
-    throw effect_refused{errc::overloaded,
-                         "A consumer of the actors' events is too far behind, so the command was not "
-                         "executed. quorate doctor names the consumer."};
   effect_wire::Event stored;
   *stored.mutable_from() = address_of(by);
   stored.set_type(std::move(event.type));
   stored.set_body(std::move(event.body));
   if (!trace_.empty())
     stored.set_trace(trace_);
+  return stored;
+}
+
+effect_wire::Event command_effects::make_task(const handler_call& by, outgoing_message event,
+                                              effect_wire::Task task) {
+  auto made = make_event(by, std::move(event));
+  require_room_in_outbox();
+  made.set_time_ms(tables().head().now_ms());
+  *made.mutable_task() = std::move(task);
+  return made;
+}
+
+void command_effects::send_to_key(const handler_call& by, std::string key, std::string body) {
+  effect_wire::Letter letter;
+  *letter.mutable_to() = address_of(by);
+  letter.mutable_to()->set_key(std::move(key));
+  letter.set_type(std::string{workflow_messages::wake});
+  letter.set_body(std::move(body));
+  post_letter(tables(), at_, std::move(letter), cause_.identity);
+}
+
+void command_effects::publish(const handler_call& by, outgoing_message event,
+                              std::optional<effect_wire::Task> task) {
+  auto stored = make_event(by, std::move(event));
+  event_table events{rows_, tables().head()};
+  if (!events.make_room() && !may_overflow_)
+    throw effect_refused{errc::overloaded,
+                         "A consumer of the actors' events is too far behind, so the command was not "
+                         "executed. quorate doctor names the consumer."};
   stored.set_wait(wait_);
   if (task)
     *stored.mutable_task() = std::move(*task);

@@ -123,6 +123,11 @@ public:
   /// The outcome returns as an Answer.
   void ask(const handler_call& by, outgoing_message question, effect_wire::Ask how);
   void publish(const handler_call& by, outgoing_message event, std::optional<effect_wire::Task> task);
+  /// Checks and counts an event as `publish` does, and returns it instead, for a queue. A full outbox refuses it.
+  [[nodiscard]] effect_wire::Event make_task(const handler_call& by, outgoing_message event,
+                                             effect_wire::Task task);
+  /// Sends a built-in message to another key of the call's workflow. No limit holds it up.
+  void send_to_key(const handler_call& by, std::string key, std::string body);
   /// If the message asks for the end of a run, returns the letter for `post` that answers it, and `save` does not.
   [[nodiscard]] std::optional<effect_wire::Letter> defer_answer();
   void post(effect_wire::Letter answer);
@@ -146,6 +151,8 @@ private:
   void check_fence_sender(std::string_view pool, std::string_view kind) const;
   [[nodiscard]] effect_wire::Letter address(const handler_call& by, outgoing_message message);
   void set_sender(effect_wire::Letter& letter, const handler_call& by);
+  void require_room_in_outbox();
+  [[nodiscard]] effect_wire::Event make_event(const handler_call& by, outgoing_message event);
   [[nodiscard]] effect_tables& tables();
   [[nodiscard]] effect_wire::Address address_of(const handler_call& call) const;
   [[nodiscard]] std::string keyspace_for(const outgoing_message& message, const handler_call& by);

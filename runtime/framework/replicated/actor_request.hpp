@@ -31,6 +31,7 @@ struct actor_envelope {
   std::string_view message;
   bool awaits_event = false;  ///< the response is a position in the event stream, instead of the handler's
   /// Set if the sender waits for a run's response to this signal. Unless it is empty, a retry has the same one.
+  /// On a call of a pool, it says that a cancellation is to have no effect once the handler has begun.
   std::optional<std::string_view> signal_id = {};
   /// Unless the name is empty, this input starts the signal's run if its key has none. Of an input, see `joining_any_run`.
   std::string_view start_name = {};

@@ -37,7 +37,8 @@ void run_census::advance(const source& from, std::int64_t& budget) {
   if (!is_counting_)
     return;
   while (actor_ < from.actors.size()) {
-    if (from.actors[actor_].workflow != nullptr && !read_index(from, budget))
+    if (from.actors[actor_].workflow != nullptr && (!is_at_tasks_ || from.counts_tasks) &&
+        !read_index(from, budget))
       return;
     next_key_.clear();
     if (std::exchange(is_at_tasks_, !is_at_tasks_))

@@ -36,6 +36,7 @@ public:
     std::uint32_t shard = 0;
     std::uint32_t shards = 1;
     std::uint64_t now_ms = 0;
+    bool counts_tasks = true;  ///< queues have their own counts
   };
 
   /// Begins a pass, unless one is unfinished.

@@ -49,6 +49,7 @@ void run_progress::advance(const std::optional<std::string>& refused) {
   if (refused)
     stop(*refused);
   go_on();
+  offers_.report_ended();
   // Neither a run's retention nor its next round belongs to its trace.
   if (has_ended(run_) || run_.trace().empty())
     effects_.leave_trace();
@@ -134,6 +135,8 @@ void run_progress::cancel_step(workflow_wire::Step& step) {
   // No worker has a task between its attempts.
   else if (step.kind() == workflow_wire::Step::SLEEP || step.items(0).has_again_ms())
     store_.add_outcome(step, 0, make_outcome(effect_wire::Outcome::CANCELLED), now_ms_);
+  else if (step.items(0).is_queued())
+    offers_.withdraw(step);
   // If no worker has it, its heartbeat timeout ends it.
   else if (step.heartbeat_ms() != 0 && step.items(0).beat_ms() == 0)
     step.mutable_items(0)->set_beat_ms(now_ms_);
@@ -262,6 +265,7 @@ void run_progress::apply(replay_result replayed) {
       auto& item = *open->mutable_items(static_cast<int>(effect.ticket.item()));
       item.clear_again_ms();
       item.clear_beat_ms();
+      item.set_is_queued(!effect.queue.empty());
       note_sent(item, effect.ticket);
     }
     carry_out(std::move(effect));
@@ -365,7 +369,14 @@ void run_progress::carry_out(step_effect effect) {
     effect_wire::Task task;
     *task.mutable_ticket() = std::move(effect.ticket);
     task.set_result_type(std::move(effect.result_type));
-    return effects_.publish(call_, std::move(effect.message), std::move(task));
+    if (effect.queue.empty())
+      return effects_.publish(call_, std::move(effect.message), std::move(task));
+    queue_wire::Task offered;
+    *offered.mutable_event() = effects_.make_task(call_, std::move(effect.message), std::move(task));
+    offered.set_priority(effect.priority);
+    offered.set_group(std::move(effect.group));
+    offered.set_is_suspect(effect.is_suspect);
+    return offers_.offer(effect.queue, std::move(offered));
   }
   auto& how = effect.how;
   *how.mutable_ticket() = std::move(effect.ticket);

@@ -5,6 +5,7 @@
 #include "runtime/framework/host/command_effects.hpp"
 #include "runtime/framework/workflows/run_replay.hpp"
 #include "runtime/framework/workflows/run_responses.hpp"
+#include "runtime/framework/workflows/task_offers.hpp"
 
 namespace quorate {
 
@@ -19,8 +20,8 @@ class run_progress {
 public:
   /// \pre the turn has not changed `store` yet
   run_progress(const workflow_definition& flow, const handler_call& call, command_effects& effects,
-               run_store& store, run_responses& responses)
-      : flow_(flow), call_(call), effects_(effects), store_(store), responses_(responses) {}
+               run_store& store, run_responses& responses, task_offers& offers)
+      : flow_(flow), call_(call), effects_(effects), store_(store), responses_(responses), offers_(offers) {}
 
   /// Replays the run if it can go on, and sets its only timer. With `refused`, it stops the run for that reason instead.
   void advance(const std::optional<std::string>& refused);
@@ -73,6 +74,7 @@ private:
   command_effects& effects_;
   run_store& store_;
   run_responses& responses_;
+  task_offers& offers_;
   workflow_wire::Run& run_ = store_.run();
   std::uint64_t now_ms_ = static_cast<std::uint64_t>(effects_.now_ms());
   bool is_new_ = !store_.exists();

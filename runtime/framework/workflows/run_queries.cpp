@@ -45,6 +45,15 @@ void add_journal(workflow_wire::Report& report, const run_store& stored) {
   });
 }
 
+std::vector<effect_wire::Ticket> queued_tasks_of(const run_store& stored, const workflow_wire::Step& step) {
+  constexpr std::size_t count_max = 8;
+  std::vector<effect_wire::Ticket> tickets;
+  for (int item = 0; item < step.items_size() && tickets.size() < count_max; ++item)
+    if (step.items(item).is_queued() && is_unserved(step.items(item)))
+      tickets.push_back(stored.ticket_of(step, item));
+  return tickets;
+}
+
 class run_lister {
 public:
   run_lister(const workflow_definition& flow, const handler_call& call, const workflow_wire::List& wanted)
@@ -99,6 +108,7 @@ private:
         return;
       task = *oldest;
     }
+    const auto queued = task ? queued_tasks_of(stored, *task) : std::vector<effect_wire::Ticket>{};
     std::string problem;
     auto continues = false;
     if (wanted_.check()) {
@@ -119,6 +129,7 @@ private:
     report.set_continues(continues);
     if (task)
       set_open_step(report, *task);
+    report.mutable_queued_tasks()->Add(queued.begin(), queued.end());
     if (!lists_steps(wanted_))
       hide_steps(report);
   }

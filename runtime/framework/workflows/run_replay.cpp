@@ -495,6 +495,8 @@ private:
         wanted.cancels_abandoned.value_or(run_.is_strict() && step.kind() == Step::CALL));
     if (!wanted.result_type.empty())
       step.set_result_type(wanted.result_type);
+    if (!wanted.queue.empty())
+      step.set_queue(std::string{wanted.queue});
     step.set_attempts_max(wanted.attempts_max);
     step.set_pause_ms(whole_ms(wanted.pause_ms));
     step.set_heartbeat_ms(std::min(whole_ms(wanted.heartbeat_ms.value_or(0)), timer_delay_max_ms));
@@ -503,6 +505,8 @@ private:
         produce_effect(wanted, step, item, {});
       note_sent(*step.add_items(),
                 wanted.encode ? result_.effects.back().ticket : effect_wire::Ticket::default_instance());
+      step.mutable_items()->rbegin()->set_is_queued(step.kind() == Step::PERFORM &&
+                                                    level_ >= task_queues_level);
       if (step.kind() == Step::CALL && item < shown_keys_max)
         step.add_keys(shortened(result_.effects.back().message.key.value_or("")));
     }
@@ -559,6 +563,14 @@ private:
     effect.wait = caller_->wait() != 0 ? caller_->wait() : run_.caller().wait();
     if (level_ >= strict_runs_level)
       effect.how.set_joins(static_cast<effect_wire::Ask::Existing>(wanted.joins));
+    if (step.kind() == Step::PERFORM && level_ >= task_queues_level) {
+      if (auto fault = fault_of_task_options(wanted); !fault.empty())
+        stop(std::move(fault));
+      effect.queue = queue_of(step);
+      effect.group = wanted.group;
+      effect.priority = wanted.priority;
+      effect.is_suspect = state.was_lost() && state.attempt() + 1 == step.attempts_max();
+    }
     if (!run_.is_strict())
       return;
     if (step.kind() == Step::PERFORM)

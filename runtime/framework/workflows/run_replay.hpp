@@ -27,6 +27,11 @@ struct step_effect {
   std::string result_type;
   effect_wire::Ask how;    ///< of a question or a call, without the ticket
   std::uint64_t wait = 0;  ///< see effect_wire::StreamPosition
+  // Of a task:
+  std::string queue;  ///< empty below `task_queues_level`
+  std::string group;
+  int priority = 0;
+  bool is_suspect = false;  ///< see queue_wire::Task
 };
 
 /// Unless it has `stopped` or `thrown`, the run's next state follows from this.

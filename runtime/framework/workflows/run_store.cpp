@@ -2,6 +2,7 @@
 #include "runtime/framework/workflows/run_store.hpp"
 
 #include "runtime/framework/effects/effect_rows.hpp"
+#include "runtime/framework/queues/queue_requests.hpp"
 #include "runtime/framework/workflows/step_digest.hpp"
 #include "runtime/framework/workflows/step_kinds.hpp"
 
@@ -43,6 +44,10 @@ void update_index(detail::collection (*index)(const handler_call&), const handle
 
 std::uint32_t counted_items(const workflow_wire::Step& step, std::uint32_t level) {
   return step.cancelled() && level >= run_control_level ? 1 : step.count();
+}
+
+std::string_view queue_of(const workflow_wire::Step& step) {
+  return queue_name(step.types(0), step.queue());
 }
 
 run_store::run_store(const handler_call& call)
@@ -95,6 +100,24 @@ const workflow_wire::Step::Item* run_store::open_item(const effect_wire::Ticket&
     return nullptr;
   const auto& item = step->items(static_cast<int>(ticket.item()));
   return item.done() || ticket.digest() != item.digest() ? nullptr : &item;
+}
+
+effect_wire::Ticket run_store::ticket_of(const workflow_wire::Step& open, int item) const {
+  effect_wire::Ticket ticket;
+  ticket.set_run(run_.id());
+  ticket.set_step(position_of(open));
+  ticket.set_item(static_cast<std::uint32_t>(item));
+  ticket.set_attempt(open.items(item).attempt());
+  ticket.set_digest(open.items(item).digest());
+  ticket.set_first_digest(open.items(item).first_digest());
+  return ticket;
+}
+
+void run_store::leave_queue(workflow_wire::Step& open, int item) {
+  if (!open.items(item).is_queued())
+    return;
+  open.mutable_items(item)->clear_is_queued();
+  ended_attempts_.push_back({std::string{queue_of(open)}, ticket_of(open, item)});
 }
 
 std::vector<workflow_wire::Page> run_store::read_pages() const {
@@ -151,11 +174,13 @@ void run_store::add_outcome(workflow_wire::Step& step, int item, effect_wire::Ou
   ENSURE(item < step.items_size() && !step.items(item).done(),
          "an outcome is recorded twice, or for no step");
   run_.set_bytes(run_.bytes() + outcome.body().size());
+  leave_queue(step, item);
   if (std::ranges::count(step.items(), false, &workflow_wire::Step::Item::done) > 1) {
     map_named("outcomes").put(number_key(item), outcome.SerializeAsString());
     step.mutable_items(item)->set_done(true);
     step.mutable_items(item)->clear_again_ms();
     step.mutable_items(item)->clear_beat_ms();
+    step.mutable_items(item)->clear_claim();
     return;
   }
   end_step(step, now_ms);
@@ -165,6 +190,7 @@ void run_store::add_outcome(workflow_wire::Step& step, int item, effect_wire::Ou
 void run_store::end_step(workflow_wire::Step& step, std::uint64_t now_ms) {
   ENSURE(step.ended_ms() == 0 && now_ms != 0, "a step ends twice, or without a time");
   for (int item = 0; item < step.items_size(); ++item) {
+    leave_queue(step, item);
     auto& outcome = *step.add_outcomes();
     outcome.set_kind(effect_wire::Outcome::TIMED_OUT);
     if (step.items(item).has_progress())
@@ -303,7 +329,7 @@ void run_store::turn_page() {
 }
 
 void run_store::save() {
-  ENSURE(exists(), "a run without an ID is saved");
+  ENSURE(exists() && ended_attempts_.empty(), "a run is saved without an ID, or before its queues are told");
   const auto* open = open_step();
   auto awaits_task = false;
   if (level_of(call_) >= run_control_level)

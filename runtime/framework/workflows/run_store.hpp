@@ -6,6 +6,7 @@
 #include "runtime/framework/replicated/collection.hpp"
 
 #include <map>
+#include <utility>
 
 namespace quorate {
 
@@ -17,6 +18,14 @@ inline void note_sent(workflow_wire::Step::Item& item, const effect_wire::Ticket
   item.set_digest(ticket.digest());
   item.set_first_digest(ticket.first_digest());
 }
+
+/// An attempt that a queue has, and that the run no longer waits for.
+struct ended_attempt {
+  std::string queue;
+  effect_wire::Ticket ticket;
+};
+
+[[nodiscard]] std::string_view queue_of(const workflow_wire::Step& step);
 
 /// A run is one row, so that a short run's turn has one read and one write. Older steps move to pages, and waiting signals
 /// and the early outcomes of an open step have rows of their own, so that no turn rewrites much.
@@ -48,6 +57,15 @@ public:
   }
   /// Returns the item of an open step that the ticket names, whatever its attempt is. Null if it has none without an outcome.
   [[nodiscard]] const workflow_wire::Step::Item* open_item(const effect_wire::Ticket& ticket) const;
+  /// Names the current attempt of that item.
+  [[nodiscard]] effect_wire::Ticket ticket_of(const workflow_wire::Step& open, int item) const;
+  /// Notes that the item's queue has to be told, if it has the current attempt. An outcome and the step's end do so too.
+  void leave_queue(workflow_wire::Step& open, int item);
+  [[nodiscard]] bool has_ended_attempts() const { return !ended_attempts_.empty(); }
+  [[nodiscard]] std::vector<ended_attempt> take_ended_attempts() {
+    return std::exchange(ended_attempts_, {});
+  }
+
   /// The pages before the run's tail.
   [[nodiscard]] std::vector<workflow_wire::Page> read_pages() const;
   /// The waiting signals, by their order of arrival.
@@ -93,6 +111,7 @@ private:
   detail::collection head_;
   workflow_wire::Run run_;
   bool was_stopped_ = false;
+  std::vector<ended_attempt> ended_attempts_;
 };
 
 }  // namespace quorate

@@ -41,7 +41,7 @@ bool replaces(const effect_wire::Letter& waiter, const effect_wire::Letter& earl
 run_turn::run_turn(const workflow_definition& flow, const handler_call& call, command_effects& effects)
     : flow_(flow), call_(call), effects_(effects), store_(call), run_(store_.run()),
       now_ms_(static_cast<std::uint64_t>(effects.now_ms())), responses_(effects, store_),
-      progress_(flow, call, effects, store_, responses_) {}
+      offers_(effects, store_), progress_(flow, call, effects, store_, responses_, offers_) {}
 
 workflow_wire::Run run_turn::execute(const workflow_definition& flow, const handler_call& call,
                                      const std::function<bool(run_turn&)>& record, std::string* response) {
@@ -82,6 +82,10 @@ void run_turn::require_run() const {
 void run_turn::begin_run(std::string_view input) {
   if (input.size() > limits::run_bytes_max)
     throw detail::misuse{"The input of a workflow may have 1 MiB."};
+  if (level_of(call_) >= task_queues_level && is_queue_key(call_.key.value()))
+    throw detail::misuse{"The key of a run cannot begin with a zero byte and \"{queue/\"."};
+  if (effects_.is_for_client())
+    offers_.require_room();
   run_.set_started_ms(now_ms_);
   *run_.mutable_caller() = stored_caller(effects_);
   progress_.begin_journal(std::string{input});
@@ -227,7 +231,7 @@ bool run_turn::answer(const effect_wire::Answer& given, bool from_worker) {
   const auto has_failed = given.outcome().kind() == Outcome::FAILED;
   if (!(is_task ? from_worker || has_failed : is_question && !from_worker))
     return false;
-  // The worker's cursor, which would free the events, waits for this command.
+  // The worker's slot or cursor, which would make room, waits for this command.
   effects_.allow_overflow();
   auto outcome = is_task ? checked_task_outcome(given.outcome(), step) : given.outcome();
   if (is_task && step.cancel_requested() && outcome.kind() == Outcome::REJECTED)
@@ -251,7 +255,7 @@ bool run_turn::answer(const effect_wire::Answer& given, bool from_worker) {
 
 bool run_turn::heartbeat(const workflow_wire::Extension::Heartbeat& beat, workflow_wire::Report& response) {
   response = record_heartbeat(store_, beat, now_ms_);
-  return !response.task_abandoned();
+  return !response.task_abandoned() || store_.has_ended_attempts();
 }
 
 bool run_turn::wake() {
@@ -290,9 +294,10 @@ bool run_turn::retry(const workflow_wire::Control& request) {
       step.set_due_ms(now_ms_ + step.due_ms() - step.began_ms());
       step.set_began_ms(now_ms_);
     }
-    for (auto& item : *step.mutable_items())
-      if (has_messages(step) && !item.done() && (request.resend() || item.has_again_ms()))
-        item.set_again_ms(now_ms_);
+    for (int item = 0; item < step.items_size(); ++item)
+      if (has_messages(step) && !step.items(item).done() &&
+          (request.resend() || step.items(item).has_again_ms()))
+        repeat_attempt(store_, step, item, now_ms_);
   });
   if (request.accept_changes() && level_of(call_) >= schema_level)
     run_.set_accepted_steps(run_.steps());
@@ -320,6 +325,16 @@ bool run_turn::erase() {
   effects_.erase_traces(call_);
   detail::collection::clear_entity(call_);
   return false;
+}
+
+bool run_turn::hear_queue(const queue_wire::Message& message) {
+  if (message.has_full())
+    offers_.note_full(message.full());
+  else if (message.has_lost())
+    return note_lost_attempt(store_, message.lost(), now_ms_);
+  else if (message.has_returned())
+    return note_returned_attempt(store_, message.returned(), now_ms_);
+  return message.has_adopt() && offers_.adopt(message.adopt());
 }
 
 bool run_turn::leave(const workflow_wire::Extension::Leave& request) {

@@ -29,6 +29,7 @@ public:
   [[nodiscard]] bool terminate(const workflow_wire::Control& request);
   [[nodiscard]] bool erase();
   [[nodiscard]] bool leave(const workflow_wire::Extension::Leave& request);
+  [[nodiscard]] bool hear_queue(const queue_wire::Message& message);
 
   [[nodiscard]] bool is_new() const { return progress_.is_new(); }
 
@@ -51,6 +52,7 @@ private:
   workflow_wire::Run& run_;
   std::uint64_t now_ms_;
   run_responses responses_;
+  task_offers offers_;
   run_progress progress_;
 };
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/framework/workflows/step_budget.hpp"
+#include "runtime/framework/queues/queue_requests.hpp"
 
 #include <algorithm>
 
@@ -31,12 +32,22 @@ std::string step_budget::limit_text() const {
                        "this step.";
 }
 
+std::string fault_of_task_options(const step_request& wanted) {
+  if (wanted.priority < -limits::task_priority_max || wanted.priority > limits::task_priority_max)
+    return "task_options::priority is " + std::to_string(wanted.priority) + "; it must be from -100 to 100.";
+  if (std::max(wanted.group.size(), wanted.queue.size()) > limits::queue_name_bytes_max)
+    return "task_options::group and task_options::queue may have 255 bytes.";
+  return {};
+}
+
 std::string fault_of_step(const workflow_definition& flow, const step_request& wanted, std::uint32_t level,
                           int open_started) {
   if (const auto* feature = later_feature_of(wanted); feature != nullptr && level < run_control_level)
     return std::string{feature} + " needs feature level 9; upgrade all nodes and raise the level.";
   if (wanted.kind == step_kind::perform && wanted.attempts_max == 0)
     return "task_options::attempts_max must be at least 1.";
+  if (!wanted.queue.empty() && level < task_queues_level)
+    return "task_options::queue needs feature level 10; upgrade all nodes and raise the level.";
   if (wanted.heartbeat_ms && !(*wanted.heartbeat_ms > 0))
     return "task_options::heartbeat_timeout must be positive.";
   if (wanted.is_started && open_started >= limits::started_steps_max)

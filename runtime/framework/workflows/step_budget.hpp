@@ -32,6 +32,8 @@ private:
   bool is_undoing_ = false;
 };
 
+/// Returns why an offer of a task stops its run, or an empty text.
+[[nodiscard]] std::string fault_of_task_options(const step_request& wanted);
 /// Returns why a new step stops its run, or an empty text. `open_started` counts the run's started steps that have not ended.
 [[nodiscard]] std::string fault_of_step(const workflow_definition& flow, const step_request& wanted,
                                         std::uint32_t level, int open_started);

@@ -43,6 +43,17 @@ void add_extension(message_handler& carrier, workflow_wire::Extension::WhatCase 
   };
 }
 
+void add_queue_messages(message_handler& carrier, const std::shared_ptr<const workflow_definition>& flow) {
+  carrier.run = [flow, older = carrier.run](const handler_call& call) -> std::optional<std::string> {
+    const auto message =
+        level_of(call) >= task_queues_level ? parse_queue_message(call.message) : std::nullopt;
+    if (!message)
+      return older(call);
+    run_turn::execute(*flow, call, [&](run_turn& turn) { return turn.hear_queue(*message); });
+    return std::string{};
+  };
+}
+
 std::string encoded_report(workflow_wire::Run run, const handler_call& call) {
   auto& effects = dynamic_cast<command_effects&>(effects_of(call));
   auto report = report_of(call.key.value(), std::move(run), effects.now_ms());
@@ -132,6 +143,7 @@ void add_workflow_handlers(replicated_actor& actor, const std::shared_ptr<const 
                   return std::string{};
                 });
 
+  add_queue_messages(actor.handlers.back(), flow);
   add_handler<workflow_wire::Show>(actor, names::show, sent_by::client_query,
                                    [flow](const workflow_wire::Show& wanted, const handler_call& call) {
                                      return show_stored_run(*flow, call, wanted).SerializeAsString();

@@ -45,6 +45,11 @@ struct step_request {
   std::optional<bool> cancels_abandoned = {};  ///< by default, if the run is strict
   run_join joins = run_join::same_input;
   std::optional<double> heartbeat_ms = {};
+  // See task_options:
+  int priority = 0;
+  std::string_view group = {};
+  std::string_view queue = {};
+
   bool is_started = false;
   std::span<const std::int32_t> subjects = {};
   // Of a response:

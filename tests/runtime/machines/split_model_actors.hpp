@@ -2,6 +2,7 @@
 // The actors of the model of splits. Their handlers report to an audit, which is safe because each group has one replica.
 #pragma once
 
+#include "tests/harness/offered_tasks.hpp"
 #include "tests/runtime/machines/split_group.hpp"
 
 #include <array>
@@ -208,7 +209,8 @@ template <std::size_t Side>
 
 [[nodiscard]] inline actor_host::actor_list model_program(split_audit& audit) {
   return program_of({replicate_ledger<0>(audit), replicate_ledger<1>(audit),
-                     replicate<sweeper, Sweep>("sweeper", {&audit}), make_workflow<reviewer>("reviewer")});
+                     replicate<sweeper, Sweep>("sweeper", {&audit}),
+                     testing::publishing_offers(make_workflow<reviewer>("reviewer"))});
 }
 
 }  // namespace quorate::testing::actor_split

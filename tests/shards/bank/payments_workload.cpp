@@ -9,6 +9,7 @@
 #include "runtime/shards/shard_scope.hpp"
 #include "runtime/state/machine_view.hpp"
 #include "runtime/state/store_keys.hpp"
+#include "tests/harness/offered_tasks.hpp"
 #include "tests/shards/bank/auctions_audit.hpp"
 #include "tests/shards/bank/auctions_workload.hpp"
 #include "tests/shards/bank/errands.hpp"
@@ -44,7 +45,7 @@ std::optional<Note> note_for(std::string_view type, std::string_view message) {
   }
   if (type == names::terminate && is_extension(message))
     return Note{fact::erased};
-  if (type == names::wake)
+  if (type == names::wake && !is_queue_message(message))
     return Note{fact::woken};
   if (type == names::cancel)
     return Note{fact::cancel_requested};
@@ -92,6 +93,8 @@ std::unique_ptr<state_machine> payments_machine(std::uint32_t version = 1,
     actor.version = version;
     if (damage)
       damage(actor);
+    if (actor.workflow)
+      actor = publishing_offers(std::move(actor));
   }
   note_auction_messages(*std::ranges::find(actors, auction_name, &replicated_actor::name));
   note_messages(*std::ranges::find(actors, errand_name, &replicated_actor::name));

@@ -17,7 +17,7 @@ void delivered_calls::add(const call& added) {
 
 void delivered_calls::cancel(std::uint64_t id) {
   const std::lock_guard lock{mutex_};
-  if (auto* one = locate(id))
+  if (auto* one = locate(id); one != nullptr && !(one->has_begun && one->ignores_late_cancel))
     one->is_cancelled = true;
 }
 

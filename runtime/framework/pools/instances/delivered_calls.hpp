@@ -20,8 +20,9 @@ public:
   struct call {
     std::uint64_t id = 0;
     time_point deadline{};
-    std::string_view message = {};  ///< its name in the pool's definition
-    std::uint64_t guard_id = 0;     ///< see guarded_call::id
+    std::string_view message = {};     ///< its name in the pool's definition
+    std::uint64_t guard_id = 0;        ///< see guarded_call::id
+    bool ignores_late_cancel = false;  ///< a cancellation counts only before it has begun
     bool is_cancelled = false;
     bool is_skipped = false;
     bool has_begun = false;

@@ -244,15 +244,16 @@ private:
                             payload{"The message " + quoted(handler->name) + " for " + quoted(pool.name()) +
                                     " is malformed, or does not match the call's key."}};
     term->second.group->add({call.id, call.deadline, envelope->key.value_or(""), call.user}, now_);
-    auto& live =
-        calls_
-            .emplace(call.id,
-                     live_call{&term->second,
-                               &codec,
-                               std::move(content),
-                               std::move(call.user),
-                               {.deadline = call.deadline, .message = handler->name, .guard_id = guarded.id}})
-            .first->second;
+    auto& live = calls_
+                     .emplace(call.id, live_call{&term->second,
+                                                 &codec,
+                                                 std::move(content),
+                                                 std::move(call.user),
+                                                 {.deadline = call.deadline,
+                                                  .message = handler->name,
+                                                  .guard_id = guarded.id,
+                                                  .ignores_late_cancel = envelope->signal_id.has_value()}})
+                     .first->second;
     if (trace_link::continues(envelope->trace)) {
       const auto id = hash_bytes(hash_bytes(call.id, setup_.node), envelope->trace) | 1U;
       live.span = std::make_unique<handler_span>(handler_span{std::string{envelope->trace},
