@@ -59,7 +59,9 @@ set_target_properties(peers_load PROPERTIES UNITY_BUILD ${QUORATE_UNITY} UNITY_B
 target_link_libraries(peers_load PRIVATE bench_parts)
 add_executable(bank_node peers/bank_node.cpp)
 target_link_libraries(bank_node PRIVATE quorate::fast_node quorate::quorate)
-add_dependencies(benchmarks peers_load bank_node)
+add_executable(queue_load queues/queue_load.cpp)
+target_link_libraries(queue_load PRIVATE quorate::fast_node quorate::quorate)
+add_dependencies(benchmarks peers_load bank_node queue_load)
 
 foreach(what IN ITEMS etcd growth admission scale wan backup cost pools peers)
   add_test(NAME bench_${what}_smoke

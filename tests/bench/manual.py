@@ -24,7 +24,7 @@ class Table:
 # The arguments of run.sh, and what to copy from the output. With --update-docs a benchmark does that itself.
 RUNS = {
     "etcd": ("etcd -- --update-docs --only=puts,mixes,setups,scans,gaps,keys,kubernetes,delete", []),
-    "peers": ("peers -- --update-docs --only=puts,actors,workflows,builds", []),
+    "peers": ("peers -- --update-docs --only=puts,actors,workflows,tasks,builds", []),
     "wan": ("wan -- --update-docs --seconds=10", []),
     "typed": ("typed -- --update-docs", []),
     "pools": ("pools -- --update-docs", []),

@@ -14,7 +14,7 @@ Usage: tests/bench/run.sh docs|etcd|peers|wan|compare|failover|slow-member|clien
   etcd       Quorate and etcd through the same gRPC client: puts, YCSB, TLS, scans, faults and large stores; fails if a
              goal is missed. -- --only=PARTS selects parts, and -- --update-docs rewrites the tables of the manual
   peers      Quorate beside ZooKeeper, NATS JetStream and Restate, and beside its optimized build and last release; fails
-             if a goal is missed or a write is lost. Select parts with -- --only=puts,actors,workflows,builds,release,handlers
+             if a goal is missed or a write is lost. Select parts with -- --only=puts,actors,workflows,tasks,builds,release,handlers
   wan        each site's latency across regions, beside its limit and etcd, and the slowest request at a kill and a
              freeze; fails if a goal is missed. -- --topology=20,70,90 sets the round trips
   compare    durable writes over HTTP: each protocol, compared with the hardware baseline
@@ -27,9 +27,9 @@ Usage: tests/bench/run.sh docs|etcd|peers|wan|compare|failover|slow-member|clien
   sync-costs the messages of each sync strategy, in the simulator
   length     ten million entries: appends, mid-log reads, memory, restarts, catch-up of an empty node
   steady     tail latency at half load, throughput after 24 freezes, local reads at one node
-  typed      replicated actors: a handle compared with the byte API, messages, timers, waits, workers and workflows;
-             fails if a goal of its table is missed.
-             Select parts with -- --only=handle,messages,timers,wait,workers,busy,lateness,checkout,steps
+  typed      replicated actors: a handle compared with the byte API, messages, timers, waits, workers, workflows and
+             task queues; fails if a goal of its tables is missed.
+             Select parts with -- --only=handle,messages,timers,wait,workers,busy,lateness,checkout,steps,queues
   pools      pools and singletons: CPU per call beside plain CAF, scaling, a burst, a rolling restart, a singleton's pauses and
              overload; fails if a goal is missed. Select rows with -- --only=cpu,scale,burst,rolling,pause,overload
   growth     CPU time of costly key-value requests at two sizes, and memory of stalled watchers; fails above the bounds
@@ -156,7 +156,7 @@ case "$what" in
   docs) programs=(quorate_command actor_node benchmarks) ;;
   micro) programs=(micro_shell micro_journal micro_batch micro_state_hash) ;;
   etcd) programs=(quorate_command etcd_load http_load); find_etcd ;;
-  peers) programs=(peers_load bank_node) ;;
+  peers) programs=(peers_load bank_node queue_load) ;;
   wan) programs=(quorate_command); find_etcd ;;
   failover | slow-member)
     programs=(http_load slow_sync slow_reads)
@@ -167,7 +167,7 @@ case "$what" in
   kv) programs=(kv_load) ;;
   length) programs=(length_load) ;;
   steady) programs=(steady_load) ;;
-  typed) programs=(typed_load effects_load orders_load checkout_load inspection_load) ;;
+  typed) programs=(typed_load effects_load orders_load checkout_load inspection_load queue_load) ;;
   pools) programs=(pools_load quorate_command) ;;
   growth | admission | backup) programs=(quorate_command) ;;
   scale) programs=(quorate_command http_load) ;;

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Measures replicated actors: handles, messages, timers, waits, workers and workflows."""
+"""Measures replicated actors: handles, messages, timers, waits, workers, workflows and task queues."""
 import argparse
 import json
 import os
@@ -14,6 +14,7 @@ from inspection import entities, traces
 from quiet_streams import streams
 from releases import releases
 from tables import ROOT, Report, progress
+from task_queues import QUEUE_PARTS, RELEASE
 
 BUILD = Path(os.environ.get("QUORATE_BUILD", ROOT / "build/release")).resolve()
 
@@ -143,31 +144,41 @@ def confirmation(options: argparse.Namespace, report: Report) -> Rows:
 PARTS = {part.__name__: part for part in (handle, streams, messages, timers, wait, workers, busy, lateness)}
 PARTS |= {part.__name__: part for part in (checkout, steps, latency, entities, traces, releases)}
 PARTS |= {part.__name__: part for part in (confirmation, crashes)}
+# The parts that fill each table of the manual.
+TABLES = {"actors": [name for name in PARTS if name != "handle"], "queues": list(QUEUE_PARTS)}
+PARTS |= QUEUE_PARTS
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--smoke", action="store_true", help="use small sizes")
     parser.add_argument("--protocol", default="mencius")
-    parser.add_argument("--only", default=",".join(PARTS), help="parts to run (default: %(default)s)")
+    parser.add_argument("--only", default=",".join(PARTS),
+                        help="parts to run, or the tables actors and queues (default: %(default)s)")
+    parser.add_argument("--baseline", metavar="COMMIT|PREFIX",
+                        help=f"of the part tasks: a commit or an installed Quorate (default: {RELEASE})")
     parser.add_argument("--update-docs", action="store_true",
-                        help="rewrite the table in docs/reference/benchmarks.md")
+                        help="rewrite the tables in docs/reference/benchmarks.md")
     options = parser.parse_args()
-    names = options.only.split(",")
+    names = [name for word in options.only.split(",") for name in TABLES.get(word, [word])]
     if not set(names) <= set(PARTS):
-        parser.error("--only takes some of " + ",".join(PARTS))
-    if options.update_docs and (options.smoke or set(PARTS) - set(names) - {"handle"}):
-        parser.error("--update-docs needs all parts of the table, and no --smoke")
+        parser.error("--only takes some of " + ",".join([*PARTS, *TABLES]))
+    tables = {table: parts for table, parts in TABLES.items() if set(parts) & set(names)}
+    is_complete = tables and all(set(parts) <= set(names) for parts in tables.values())
+    if options.update_docs and (options.smoke or not is_complete):
+        parser.error("--update-docs needs all parts of a table, and no --smoke")
     report = Report(None, options.update_docs)
-    rows = []
+    rows: dict[str, Rows] = {}
     for name in names:
         progress(f"measuring: {name}")
         try:
-            rows += PARTS[name](options, report)
+            rows[name] = PARTS[name](options, report)
         except subprocess.CalledProcessError as error:
             sys.exit(f"typed.py: {error}")
-    if rows:
-        report.table("actors", ["measure", "result", "baseline", "ratio"], rows)
+    for table, parts in tables.items():
+        report.table(table, ["measure", "result", "baseline", "ratio"],
+                     [row for name in parts for row in rows.get(name, [])])
+    if tables:
         print("\nA smoke run measures nothing." if options.smoke else f"\nGoals missed: {report.missed}")
     return 1 if report.missed and not options.smoke else 0
 

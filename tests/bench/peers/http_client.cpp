@@ -31,6 +31,12 @@ public:
       slots_[slot].starting_run = key;
       return send(slot, "POST /keyspaces/bank/workflows/payout",
                   R"({"run":")" + key + R"(","customer":")" + std::string{request.value} + "\"}");
+    case http_api::quorate_tasks:
+      slots_[slot].starting_run = key;
+      return send(slot, "POST /keyspaces/jobs/workflows/job",
+                  R"({"run":")" + key + R"(","tenant":"","steps":3,"width":1,"ms":0})");
+    case http_api::restate_tasks:
+      return send(slot, "POST /job/" + key + "/run", "{}");
     case http_api::restate_actor:
       return send(slot, "POST /account/" + key + "/deposit", "1");
     case http_api::restate_workflow:
@@ -39,9 +45,14 @@ public:
   }
 
   void read(std::size_t slot, const std::string& key) override {
-    slots_[slot].may_be_missing = api_ == http_api::quorate_keys;
+    slots_[slot].may_be_missing =
+        api_ == http_api::quorate_keys || api_ == http_api::quorate_tasks || api_ == http_api::restate_tasks;
     if (api_ == http_api::quorate_keys)
       send(slot, "GET /kv/" + key, {});
+    else if (api_ == http_api::quorate_tasks)
+      ask_for_result(slot, key);
+    else if (api_ == http_api::restate_tasks)
+      send(slot, "GET /restate/workflow/job/" + key + "/output", {});
     else if (api_ == http_api::restate_actor || api_ == http_api::restate_workflow)
       send(slot, "POST /account/" + key + "/balance", "{}");
     else
@@ -62,6 +73,20 @@ private:
       request.append("Content-Type: application/json\r\n");
     request.append("Content-Length: ").append(std::to_string(body.size())).append("\r\n\r\n").append(body);
     sockets_.send(slot, request);
+  }
+
+  void ask_for_result(std::size_t slot, const std::string& run) {
+    const std::string workflow =
+        api_ == http_api::quorate_tasks ? "jobs/workflows/job" : "bank/workflows/payout";
+    send(slot, "GET /keyspaces/" + workflow + "/result?timeout_ms=60000&key=" + run, {});
+  }
+
+  /// Returns the number in Quorate's description of a completed run.
+  static std::string_view result_in(std::string_view body) {
+    constexpr std::string_view field = R"("result":)";
+    if (const auto found = body.find(field); found != std::string_view::npos)
+      body.remove_prefix(found + field.size());
+    return body.substr(0, body.find_first_of(",}"));
   }
 
   std::size_t parse(std::size_t slot, std::string_view input) {
@@ -88,10 +113,9 @@ private:
     else if (status != "200")
       throw std::runtime_error{"HTTP status " + std::string{status} + ": " + std::string{body}};
     else if (!state.starting_run.empty())
-      send(slot, "GET /keyspaces/bank/workflows/payout/result?timeout_ms=60000&key=" + state.starting_run,
-           {});
+      ask_for_result(slot, state.starting_run);
     else
-      options_.on_response(slot, body);
+      options_.on_response(slot, api_ == http_api::quorate_tasks ? result_in(body) : body);
   }
 
   client_options options_;

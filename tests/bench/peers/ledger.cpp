@@ -22,7 +22,7 @@ write_request ledger::write_to(std::size_t number) {
   auto& history = keys_.at(number);
   ++history.writes;
   auto name = prefix_ + std::to_string(number);
-  if (kind_ == work_kind::workflow) {
+  if (kind_ == work_kind::workflow || kind_ == work_kind::tasks) {
     customer_ = name;
     return {name + "-" + std::to_string(history.writes), customer_};
   }
@@ -42,6 +42,9 @@ std::vector<expected_entry> ledger::expected() const {
     if (kind_ == work_kind::workflow)
       for (const auto* suffix : {"a", "b", "c"})
         entries.push_back({name + suffix, std::to_string(writes)});
+    else if (kind_ == work_kind::tasks)
+      for (std::size_t run = 1; run <= writes; ++run)
+        entries.push_back({name + "-" + std::to_string(run), "3"});
     else
       entries.push_back({name, kind_ == work_kind::put ? std::string{last_value} : std::to_string(writes)});
   }

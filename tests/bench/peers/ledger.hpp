@@ -8,7 +8,7 @@
 
 namespace quorate::bench {
 
-enum class work_kind : std::uint8_t { put, deposit, workflow };
+enum class work_kind : std::uint8_t { put, deposit, workflow, tasks };
 
 struct expected_entry {
   std::string key;
@@ -23,7 +23,7 @@ public:
 
   /// Returns the next write to the key, account or customer `number`. Its value is valid until the next call.
   [[nodiscard]] write_request write_to(std::size_t number);
-  /// The last value of each written key, or the balance of each account.
+  /// The last value of each written key, the balance of each account, or the result of each run of tasks.
   [[nodiscard]] std::vector<expected_entry> expected() const;
 
 private:

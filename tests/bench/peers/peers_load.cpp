@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // peers_load: one closed loop for Quorate and its peers. It writes, reads everything back, and prints JSON.
 //
-//   --api=NAME       etcd, zookeeper, nats, quorate-keys, quorate-actor, quorate-workflow, restate-actor or
-//                    restate-workflow
+//   --api=NAME       etcd, zookeeper, nats, quorate-keys, quorate-actor, quorate-workflow, quorate-tasks,
+//                    restate-actor, restate-workflow or restate-tasks
 //   --ports=N,...    on 127.0.0.1
 //   --clients=N      requests in flight (default 1). Each client has its own share of the keys.
 //   --keys=N         keys, accounts or customers (default 100,000)
@@ -47,6 +47,8 @@ api_description describe_api(const std::string& name) {
       {"quorate-keys", {work_kind::put, over_http(http_api::quorate_keys)}},
       {"quorate-actor", {work_kind::deposit, over_http(http_api::quorate_actor)}},
       {"quorate-workflow", {work_kind::workflow, over_http(http_api::quorate_workflow)}},
+      {"quorate-tasks", {work_kind::tasks, over_http(http_api::quorate_tasks)}},
+      {"restate-tasks", {work_kind::tasks, over_http(http_api::restate_tasks)}},
       {"restate-actor", {work_kind::deposit, over_http(http_api::restate_actor)}},
       {"restate-workflow", {work_kind::workflow, over_http(http_api::restate_workflow)}}};
   if (!apis.contains(name))

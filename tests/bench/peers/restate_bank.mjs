@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The virtual object and the workflow that are compared with those of bank_node.cpp. The argument is a port.
+// The virtual object and the workflows that are compared with those of bank_node.cpp and queue_load.cpp.
+// The argument is a port.
 import { createServer } from "node:http2";
 import process from "node:process";
 import * as restate from "@restatedev/restate-sdk";
@@ -29,7 +30,20 @@ const payout = restate.workflow({
   },
 });
 
-createServer(restate.createEndpointHandler({ services: [account, payout] })).listen(
+const job = restate.workflow({
+  name: "job",
+  handlers: {
+    async run(context) {
+      let sum = 0;
+      for (let step = 0; step < 3; ++step) {
+        sum += await context.run("work", () => 1);
+      }
+      return sum;
+    },
+  },
+});
+
+createServer(restate.createEndpointHandler({ services: [account, payout, job] })).listen(
   Number(process.argv[2]),
   "127.0.0.1",
 );

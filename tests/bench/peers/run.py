@@ -6,6 +6,7 @@ Parts:
   puts       beside ZooKeeper and NATS; also the optimized build, if there is one
   actors     an actor's deposit, beside Restate
   workflows  a workflow of three steps, beside Restate
+  tasks      a workflow of three tasks, beside three ctx.run steps of Restate
   builds     puts of the optimized build / this build
   release    puts of this build / a release
   handlers   the same in a program with actors: CPU of a put and of a deposit, and latency of a workflow
@@ -23,6 +24,7 @@ import subprocess
 import sys
 import time
 from collections import defaultdict
+from collections.abc import Callable
 from pathlib import Path
 from typing import TypeVar
 
@@ -30,19 +32,20 @@ sys.path[1:1] = [str(Path(__file__).resolve().parents[2] / folder) for folder in
 from cluster import BUILD, ROOT, wait_until  # noqa: E402
 from private_network import is_private, restart_privately  # noqa: E402
 from rounds import Load, Recorder, Round, test_read_back, wait_until_quiet, write  # noqa: E402
-from systems import Nats, QuorateBank, QuorateKeys, Restate, System, ZooKeeper  # noqa: E402
+from systems import Nats, QuorateBank, QuorateJobs, QuorateKeys, Restate, System, ZooKeeper  # noqa: E402
 from tables import Report, progress  # noqa: E402
 
 # What each part needs.
 PARTS = {"puts": ["zookeeper", "nats"], "actors": ["restate"], "workflows": ["restate"],
-         "builds": ["optimized"], "release": ["release"], "handlers": ["release"]}
+         "tasks": ["restate"], "builds": ["optimized"], "release": ["release"], "handlers": ["release"]}
 IN_FLIGHT = (1, 256)
 ACCOUNTS = 1000
 OPTIMIZED = "Quorate, optimized"
 # Lowest ratios to the fastest peer, by the requests in flight.
 OPTIMIZED_PUT_GOALS = {1: 1.4, 256: 2.3}
-RESTATE_GOALS = {"deposit": {1: 8, 256: 25}, "workflow": {1: 5, 256: 11}}
-README_TITLES = {"deposit": "an actor's command", "workflow": "a workflow of three steps"}
+RESTATE_GOALS = {"deposit": {1: 8, 256: 25}, "workflow": {1: 5, 256: 11}, "tasks": {256: 4}}
+README_TITLES = {"deposit": "an actor's command", "workflow": "a workflow of three steps",
+                 "tasks": "a workflow of three tasks"}
 
 Item = TypeVar("Item")
 # By system and requests in flight, and then by whether the leader alone was loaded.
@@ -143,22 +146,22 @@ class Comparison:
             self.report.table("peers-optimized", ["in flight", "optimized /s", "fastest peer",
                                                   "release build / peer", "optimized / peer"], optimized_rows)
 
-    def beside_restate(self, parts: list[str]) -> None:
+    def beside_restate(self, parts: list[str], quorate: Callable[[Path], System]) -> None:
         """An idle Restate uses an eighth of a core, so only one cluster runs at a time."""
-        works = {part: {"actors": "deposit", "workflows": "workflow"}[part] for part in parts}
+        works = {part: {"actors": "deposit", "workflows": "workflow"}.get(part, part) for part in parts}
         recorders = {part: self.recorder(part, self.options.seconds) for part in parts}
         rounds: dict[tuple[str, str, int], list[Round]] = defaultdict(list)
         for turn in range(self.options.rounds):
             for name in in_turn(["Quorate", "Restate"], turn):
-                with QuorateBank(BUILD) if name == "Quorate" else Restate(self.homes["restate"]) as system:
+                with quorate(BUILD) if name == "Quorate" else Restate(self.homes["restate"]) as system:
                     self.warm_up(system, list(works.values()))
                     for part, work in works.items():
-                        for clients in IN_FLIGHT:
+                        for clients in RESTATE_GOALS[work]:
                             result = recorders[part].measure(system, Load(work, clients, ACCOUNTS))
                             rounds[system.name, work, clients].append(result)
         for part, work in works.items():
             rows = []
-            for clients in IN_FLIGHT:
+            for clients in RESTATE_GOALS[work]:
                 ours, theirs = rounds["Quorate", work, clients], rounds["Restate", work, clients]
                 ratio = median_of(ours) / median_of(theirs)
                 rows.append([clients, f"{median_of(ours):,.0f}", f"{median_of(theirs):,.0f}",
@@ -223,8 +226,10 @@ class Comparison:
         small_puts = [Load("put", clients, self.keys) for clients in (1, 64, 256)]
         if "puts" in parts:
             self.puts()
-        if with_restate := [part for part in parts if PARTS[part] == ["restate"]]:
-            self.beside_restate(with_restate)
+        if in_bank := [part for part in parts if part in ("actors", "workflows")]:
+            self.beside_restate(in_bank, QuorateBank)
+        if "tasks" in parts:
+            self.beside_restate(["tasks"], QuorateJobs)
         if "builds" in parts:
             # Large values come last, because they leave compactions behind.
             loads = [*small_puts, Load("http put", 256, self.keys), Load("put", 64, self.keys, 4096)]

@@ -24,7 +24,7 @@ class system_client {
 public:
   virtual ~system_client() = default;
   virtual void write(std::size_t slot, const write_request& request) = 0;
-  /// Sees every acknowledged write. The response is a value, empty if the key is missing, or a decimal balance.
+  /// Sees every acknowledged write. The response is a value or a run's result, empty if that is missing, or a decimal balance.
   virtual void read(std::size_t slot, const std::string& key) = 0;
   /// Sends the queued requests, waits briefly, and passes each response to `on_response`.
   virtual void poll() = 0;
@@ -44,8 +44,10 @@ enum class http_api : std::uint8_t {
   quorate_keys,
   quorate_actor,
   quorate_workflow,
+  quorate_tasks,
   restate_actor,
   restate_workflow,
+  restate_tasks,
 };
 
 [[nodiscard]] std::unique_ptr<system_client> make_etcd_client(const client_options& options);

@@ -11,6 +11,7 @@ from typing import Any
 
 from cluster import Cluster, Node, wait_until
 from cpu_quota import cpu_seconds
+from job_cluster import WORKFLOW, keyspace_setting, peer_addresses
 from private_network import is_private
 
 
@@ -79,6 +80,22 @@ class QuorateBank(System):
             node.wait_until_stable("bank")
             wait_until("the actors", lambda: node.request(
                 "POST", "/keyspaces/bank/actors/account/GetBalance", {"account": "none"}).status == 200)
+
+
+class QuorateJobs(System):
+    name = "Quorate"
+    apis = {"tasks": "quorate-tasks"}
+
+    def __init__(self, build: Path) -> None:
+        super().__init__(build, keyspace_setting(3))
+
+    def launch(self) -> None:
+        program = self.home / "tests/bench/queue_load"
+        self.spawn("worker", program, "work", peer_addresses(self.start(program=program)), "256")
+        for node in self.nodes:
+            node.wait_until_stable("jobs")
+            wait_until("the worker", lambda: node.request(
+                "GET", f"{WORKFLOW}/queue?queue=Work").json()["queue"]["workers"])
 
 
 class ZooKeeper(System):
@@ -163,7 +180,7 @@ class Nats(System):
 
 class Restate(System):
     name = "Restate"
-    apis = {"deposit": "restate-actor", "workflow": "restate-workflow"}
+    apis = {"deposit": "restate-actor", "workflow": "restate-workflow", "tasks": "restate-tasks"}
     warm_up_seconds = 10
     PARTITIONS = 12
 
