@@ -48,6 +48,7 @@ import time
 import urllib.parse
 import uuid
 from collections.abc import Callable, Coroutine, Generator, Iterable, Iterator, Mapping
+from queue import Empty, SimpleQueue
 from typing import Any
 
 __all__ = ["Actor", "Cluster", "Event", "Keyspace", "KeyspaceWatch", "Lock", "LockLost", "Pending", "Pool",
@@ -78,6 +79,10 @@ _QUEUED_EVENTS_MAX = 64  # For each shard and thread.
 _JOBS_MAX = 1024  # A worker reads this many events beyond a shard's cursor.
 _SETTLING_SECONDS = 3  # After its share has changed, a worker expects more changes for this long.
 _WATCHERS_PER_SHARD = 4  # About this many workers ask for a shard whenever its lease could have ended.
+_LONG_EVENT_SECONDS = 1  # The hand-over of a shard waits for a longer event without holding up others.
+_CLAIM_SECONDS = 1.5  # One node gets this long for a claim, so that a frozen one does not use up the lease.
+_TASK_WAIT_SECONDS = 4  # One node gets this much of an idle worker's wait.
+_LEVEL_CHECK_SECONDS = 2  # A worker asks this often whether a cluster has got task queues.
 _POOL_IDLE_SECONDS = 1  # A node might close an older connection just as a call is sent on it.
 _LEASE_MARGIN = 0.2  # The fraction of the TTL that a holder has left to stop its work.
 # Stream errors that another node would repeat, with their HTTP status.
@@ -1391,9 +1396,11 @@ class Event:
 
 @dataclasses.dataclass(frozen=True)
 class Task(Event):
-    """An attempt at a workflow's task, as its handler gets it."""
+    """An attempt at a workflow's task, as its handler gets it. Its `epoch` rises with each claim."""
 
     progress: str | bytes = ""  # The last that an earlier attempt has sent; bytes if it is not UTF-8.
+    priority: int = 0
+    group: str | bytes = ""
 
     def heartbeat(self, progress: str | bytes | None = None) -> None:
         """Like `Workflow.heartbeat`, but any thread may call it, and an outage is only logged."""
@@ -1451,6 +1458,32 @@ def _event_from(fields: Mapping[str, Any]) -> Event:
     return Event(fields["id"], fields["type"], _Store._text(fields, "body"), _key_in(fields),
                  fields["position"], fields["time_ms"], 0, fields.get("attempt", 0), fields.get("task", ""),
                  fields.get("traceparent", ""), fields.get("tracestate", ""), cause=fields.get("cause", ""))
+
+
+def _task_from(fields: Mapping[str, Any]) -> Task:
+    event = _event_from({"position": fields["claim"], "time_ms": 0, **fields})
+    return Task(**vars(event) | {"epoch": fields["claim"]}, priority=fields.get("priority", 0),
+                group=_Store._text(fields, "group") or "")
+
+
+def _check_worker_options(handler_timeout: float, concurrency: int, attempts_max: int) -> None:
+    if not isinstance(concurrency, int) or not 1 <= concurrency <= _JOBS_MAX:
+        raise ValueError(f"concurrency is {concurrency!r}; it must be an integer from 1 to {_JOBS_MAX}")
+    if not isinstance(attempts_max, int) or not 0 <= attempts_max < 2**32:
+        raise ValueError(f"attempts_max is {attempts_max!r}; it must be a number of attempts, or 0")
+    if not handler_timeout >= 0:
+        raise ValueError(f"handler_timeout is {handler_timeout!r}; it must be a number of seconds")
+
+
+def _refuse_coroutine(result: object) -> None:
+    if isinstance(result, Coroutine):
+        result.close()
+        raise TypeError("the handler is a coroutine: pass lambda event: asyncio.run(handler(event))")
+
+
+def _next_pause(pause: float) -> float:
+    """Returns the seconds until a handler is tried again. `pause` is the previous result, or 0."""
+    return min(max(2 * pause, 0.1), 10)
 
 
 def _trace_headers(traceparent: str | None, tracestate: str | None) -> dict[str, str]:
@@ -1823,12 +1856,7 @@ class Actor:
         concurrency: Above 1, this many threads call `handler`, and only events with one key stay in order.
         attempts_max: An event becomes a dead letter after this many attempts. 0: it is repeated for ever.
         """
-        if not isinstance(concurrency, int) or not 1 <= concurrency <= _JOBS_MAX:
-            raise ValueError(f"concurrency is {concurrency!r}; it must be an integer from 1 to {_JOBS_MAX}")
-        if not isinstance(attempts_max, int) or not 0 <= attempts_max < 2**32:
-            raise ValueError(f"attempts_max is {attempts_max!r}; it must be a number of attempts, or 0")
-        if not handler_timeout >= 0:
-            raise ValueError(f"handler_timeout is {handler_timeout!r}; it must be a number of seconds")
+        _check_worker_options(handler_timeout, concurrency, attempts_max)
         if not callable(handler):
             raise TypeError(f"the handler must be a function that takes an Event, not {handler!r}")
         parameters = {"consumer": consumer, "types": ",".join(_event_types(types)), "start": start,
@@ -1943,13 +1971,16 @@ class Workflow:
             with other messages. The latter have `continues`.
         """
         parameters = {"status": status if isinstance(status, str) else ",".join(status), "prefix": prefix,
-                      "check": int(check), "limit": 1000}
+                      "check": int(check)}
+        yield from map(self._described, self._listed("runs", parameters))
+
+    def _listed(self, route: str, parameters: Mapping[str, object]) -> Iterator[dict[str, Any]]:
         while True:
-            page = self._cluster._json("GET", self._path("/runs", **parameters))
-            yield from map(self._described, page["runs"])
+            page = self._cluster._json("GET", self._path("/" + route, limit=1000, **parameters))
+            yield from page[route]
             if page["next"] is None:
                 return
-            parameters["from"] = page["next"]
+            parameters = {**parameters, "from": page["next"]}
 
     def cancel(self, key: str | bytes, reason: str = "") -> dict[str, Any]:
         """Asks a run to undo its work and end. Like the next two, it returns the run as it is afterwards."""
@@ -2025,22 +2056,61 @@ class Workflow:
         self._cluster._json("POST", self._path("/tasks"), _failure_report(token, reason, final))
 
     def serve(self, task_type: str, consumer: str, handler: Callable[[Task], object], *,
-              stop: threading.Event | None = None, worker: str | None = None, handler_timeout: float = 300.0,
-              concurrency: int = 1, attempts_max: int = 0) -> None:
-        """Runs a worker: calls `handler` for each awaited task of this type, and reports its result.
+              queue: str | None = None, stop: threading.Event | None = None, worker: str | None = None,
+              handler_timeout: float = 300.0, concurrency: int = 1, attempts_max: int = 0) -> None:
+        """Runs a worker: calls `handler` for tasks of this type from their queue, and reports each result.
 
         An Exception counts as one failed attempt, TaskRejected fails the step at once, and TaskDeferred
-        leaves the outcome to `complete` or `fail`. The options are those of `Actor.consume`, but tasks of one
-        run may be handled concurrently. A task that has crashed or blocked `attempts_max` workers counts as
-        one failed attempt too.
+        leaves the outcome to `complete` or `fail`. An outage is logged and waited out. Raises Refused if
+        access is denied or the type is unknown, and Unreachable if no node responds in the first place.
+
+        consumer: The worker's name in lists, unless `worker` gives another.
+        queue: The queue that the workflow has named for these tasks. Default: that of their type.
+        stop: Once it is set, the call returns after the open tasks.
+        handler_timeout: Seconds without a heartbeat after which a running task is queued again.
+        concurrency: The number of tasks at a time. With 1, the handler runs on this thread.
+        attempts_max: Unless 0, a `handler_timeout` counts as a failed attempt.
         """
+        _check_worker_options(handler_timeout, concurrency, attempts_max)
         if not callable(handler):
             raise TypeError(f"the handler must be a function that takes a Task, not {handler!r}")
+        if not task_type:
+            raise ValueError('the task type is missing: pass a name such as "SendMail"')
+        if queue == "":
+            raise ValueError("the queue is empty; leave it out to use the queue of the task type")
         stop = stop or threading.Event()
-        with contextlib.closing(_TaskHandler(self._cluster, self._path("/tasks"), handler, stop)) as tasks:
-            self._actor.consume(consumer, task_type, tasks.handle, stop=stop, worker=worker,
-                                handler_timeout=handler_timeout, concurrency=concurrency,
-                                attempts_max=attempts_max)
+        service = _TaskService(self, task_type, queue, consumer, worker, handler, stop, handler_timeout,
+                               concurrency, attempts_max)
+        while True:
+            _TaskEvents(service).serve()
+            try:
+                if not stop.is_set():
+                    _QueueWorker(service).run()
+                return
+            except Refused as refused:
+                # A node may lag, and a restored cluster may be below feature level 10 again.
+                if refused.error != "not_spoken":
+                    raise
+            stop.wait(_WORKER_RETRY_SECONDS)
+
+    def queues(self) -> Iterator[dict[str, Any]]:
+        """Yields the queues that have tasks, workers or settings, in the order of their names."""
+        return self._listed("queues", {})
+
+    def queue(self, name: str, limit: int | None = None) -> dict[str, Any]:
+        """Returns a queue with up to `limit` of its workers, groups and oldest tasks."""
+        return dict(self._cluster._json("GET", self._path("/queue", queue=name, limit=limit)))
+
+    def set_queue(self, name: str, *, group: str | bytes | None = None,
+                  **limits: int | str | None) -> dict[str, Any]:
+        """Changes the given limits of a queue, and returns it. None removes a limit. Needs `admin`.
+
+        limits: `concurrency`, `rate` (such as "10/s"), `group_concurrency`, `group_rate` and `waiting_max`.
+        group: Changes the `concurrency` and `rate` of this group only.
+        """
+        path = self._path("/queue", queue=name, group=group)
+        response = self._cluster._ask("PATCH", path, json.dumps(limits), _BUILT_IN, True)
+        return dict(self._cluster._parse(response, True))
 
 
 @dataclasses.dataclass
@@ -2085,15 +2155,16 @@ class _SentSignal:
 
 
 class _TaskHandler:
-    """Handles the events of a workflow.
+    """Asks the run about a task, calls the handler, and reports the outcome.
 
-    It returns, which moves the cursor, once the run has the outcome, or expects it from another process.
+    `handle` returns once the run has the outcome, expects it from another process, or no longer needs it.
     """
 
     def __init__(self, cluster: Cluster, path: str, handler: Callable[[Task], object],
                  stop: threading.Event) -> None:
         self.cluster, self.path, self.handler, self.stop = cluster, path, handler, stop
         self.clients: dict[int, Cluster] = {}  # One for each thread.
+        self.node: int | None = None  # The one to try first, which has just served the worker.
 
     def close(self) -> None:
         for client in list(self.clients.values()):
@@ -2105,7 +2176,7 @@ class _TaskHandler:
         state = self._state(event.task)
         if state["abandoned"] or state.get("running"):
             return None
-        task = Task(**vars(event), progress=_Store._text(state, "progress") or "")
+        task = dataclasses.replace(Task(**vars(event)), progress=_Store._text(state, "progress") or "")
         object.__setattr__(task, "_tasks", self)
         if state.get("heartbeat_timeout_ms") and not state.get("cancelled"):
             # The timeout runs from the first heartbeat, which the handler might never send.
@@ -2141,19 +2212,24 @@ class _TaskHandler:
         _raise_if_cancelled(self._ask("POST", self.path, _heartbeat_report(token, progress)))
 
     def _defer(self, token: str) -> None:
-        """Tells the run that a worker has begun the task."""
-        try:
-            self._send(_heartbeat_report(token, None))
-        except Refused as refused:
-            if refused.status != 400:  # Below feature level 9, a run takes no heartbeats.
-                raise
+        """A node of 0.6.0 takes a heartbeat instead of a deferral, and below feature level 9 neither."""
+        for report in json.dumps({"task": token, "deferred": True}), _heartbeat_report(token, None):
+            try:
+                self._send(report)
+                return
+            except Refused as refused:
+                if refused.status != 400:
+                    raise
 
     def _ask(self, method: str, path: str, body: str | None = None) -> Any:
         client = self.clients.setdefault(threading.get_ident(), self.cluster._copy())
+        if (node := self.node) is not None and client.at != node:
+            client.close()
+            client.at = node
         return client._parse(client._ask(method, path, body, _BUILT_IN, False), False)
 
     def _state(self, task: str) -> Any:
-        """After Unreachable, the worker repeats the task while it has the lease, and counts no attempt."""
+        """After Unreachable, the task is repeated, which counts no attempt."""
         try:
             return self._ask("GET", self.path + "?task=" + urllib.parse.quote(task))
         except Refused as refused:
@@ -2171,6 +2247,340 @@ class _TaskHandler:
                 if not _is_outage(failure) or self.stop.wait(_WORKER_RETRY_SECONDS):
                     raise
                 _log.warning("quorate: a task's outcome is not reported yet: %s", failure)
+
+
+@dataclasses.dataclass(frozen=True)
+class _TaskService:
+    """The arguments of `Workflow.serve`."""
+
+    workflow: Workflow
+    task_type: str
+    queue: str | None
+    consumer: str
+    worker: str | None
+    handler: Callable[[Task], object]
+    stop: threading.Event
+    handler_timeout: float
+    concurrency: int
+    attempts_max: int
+
+    def wait_path(self, worker_id: str) -> str:
+        return self.workflow._path("/wait", type=self.task_type, queue=self.queue, worker=worker_id)
+
+
+@dataclasses.dataclass
+class _Claim:
+    """A task that a worker has taken from its queue."""
+
+    task: Task
+    overdue_at: float = math.inf  # Finite only while its handler runs.
+    is_lost: bool = False
+
+
+class _QueueWorker:
+    """Takes tasks from a queue. The calling thread and `concurrency` - 1 others run the handler.
+
+    Three more threads send the claims, wait for the queue's call to claim, and report overdue handlers, so
+    that none of these delays another. `changed` guards the state.
+
+    Invariant: len(claims) + resting <= concurrency, so a thread is free for each task in `ready`.
+    """
+
+    def __init__(self, service: _TaskService) -> None:
+        self.service, self.cluster, self.id = service, service.workflow._cluster, uuid.uuid4().hex
+        self.claim_path, self.wait_path = service.workflow._path("/claim"), service.wait_path(self.id)
+        self.tasks = _TaskHandler(self.cluster, service.workflow._path("/tasks"), self._call, service.stop)
+        self.changed = threading.Condition()
+        self.claims: dict[int, _Claim] = {}
+        self.ready: SimpleQueue[Task | None] = SimpleQueue()  # None ends a thread.
+        self.finished: list[int] = []  # The claims that the queue has yet to learn of.
+        self.resting = 0  # The threads that pause after they have returned a task.
+        self.number = 0  # Of the last claim.
+        self.is_due = True  # Whether to claim without waiting for the renewal.
+        self.is_idle = threading.Event()  # Set while the queue knows of free slots, and has not called.
+        self.closing = threading.Event()  # No further task begins.
+        self.ended = threading.Event()  # No claim is renewed.
+        self.failure: BaseException | None = None
+        self.warned_at = -math.inf
+
+    def run(self) -> None:
+        claimer = threading.Thread(target=self._keep_claiming, daemon=True)
+        helpers = [threading.Thread(target=self._work, args=(BaseException,), daemon=True)
+                   for _ in range(self.service.concurrency - 1)]
+        for thread in helpers:
+            thread.start()
+        for watch in self._keep_waiting, self._report_overdue:
+            threading.Thread(target=watch, daemon=True).start()
+        claimer.start()
+        try:
+            # KeyboardInterrupt and SystemExit do not wait for the other handlers.
+            self._work(Exception)
+            for thread in helpers:
+                thread.join()
+        finally:
+            self._close()
+            self.ended.set()
+            self.is_idle.set()
+            self._claim_soon()
+            claimer.join()
+            if not self.claims:  # Otherwise a handler may still use its connection.
+                self.tasks.close()
+        if self.failure:
+            raise self.failure
+
+    def _close(self, failure: BaseException | None = None) -> None:
+        """Lets the threads end after their present tasks. `run` then raises the first failure."""
+        with self.changed:
+            self.failure = self.failure or failure
+            if not self.closing.is_set():
+                self.closing.set()
+                for _ in range(self.service.concurrency):
+                    self.ready.put(None)
+                self._claim_soon()  # The queue must not count on the free slots.
+
+    def _is_closing(self) -> bool:
+        if self.service.stop.is_set():
+            self._close()
+        return self.closing.is_set()
+
+    def _claim_soon(self) -> None:
+        with self.changed:
+            self.is_due = True
+            self.changed.notify()
+
+    def _work(self, caught: type[BaseException]) -> None:
+        pause = 0.0
+        try:
+            while task := self._next_task():
+                pause = 0 if self._handle(task) else _next_pause(pause)
+                if pause:
+                    self.closing.wait(pause)
+                    with self.changed:
+                        self.resting -= 1
+                        self._claim_soon()
+        except caught as failure:
+            self._close(failure)
+
+    def _next_task(self) -> Task | None:
+        while True:
+            with contextlib.suppress(Empty):
+                return self.ready.get(timeout=1)  # On Windows, Ctrl-C does not interrupt a wait.
+
+    def _handle(self, task: Task) -> bool:
+        """Returns False if the task goes back to the queue. The thread then counts as resting."""
+        is_finished = False
+        try:
+            if not self._is_closing():
+                _refuse_coroutine(self.tasks.handle(task))
+                is_finished = True
+        except (Unreachable, Refused) as failure:
+            _log.warning("quorate: the task %s returns to its queue; %s", task.id, failure)
+        finally:
+            with self.changed:
+                del self.claims[task.epoch]
+                if is_finished:
+                    self.finished.append(task.epoch)
+                else:
+                    self.resting += 1
+                self._claim_soon()
+        return is_finished
+
+    def _call(self, task: Task) -> object:
+        with self.changed:
+            claim = self.claims[task.epoch]
+            claim.overdue_at = _lease_clock() + self.service.handler_timeout
+        try:
+            return self.service.handler(task)
+        finally:
+            with self.changed:
+                claim.overdue_at = math.inf
+
+    def _keep_claiming(self) -> None:
+        with self.cluster._copy() as own:
+            own.patience, renew_at = 0, math.inf
+            try:
+                while request := self._await_claim(renew_at):
+                    sent_at = _lease_clock()
+                    if grant := self._send_claim(own, request):
+                        self.tasks.node = own.at
+                        self._accept(request, grant)
+                        renew_at = sent_at + grant["renew_ms"] / 1000
+            except Exception as failure:
+                self._close(failure)
+                self.ended.wait()
+            own.timeout = min(self.cluster.timeout, _CLAIM_SECONDS)
+            own.patience = min(self.cluster.patience, 2 * _CLAIM_SECONDS)
+            with self.changed:
+                request = self._next_claim(0) | {"running": [], "leave": True}
+            # If this fails, the lease expires.
+            with contextlib.suppress(Refused, Unreachable):
+                own._ask("POST", self.claim_path, json.dumps(request), _BUILT_IN, False)
+
+    def _await_claim(self, renew_at: float) -> dict[str, Any] | None:
+        """Returns the next claim once it is due, or None at the worker's end."""
+        with self.changed:
+            while not self.ended.is_set():
+                is_closing = self._is_closing()
+                if self.is_due or _lease_clock() >= renew_at:
+                    self.is_due = False
+                    free = self.service.concurrency - len(self.claims) - self.resting
+                    return self._next_claim(0 if is_closing else free)
+                self.changed.wait(min(renew_at - _lease_clock(), _WORKER_POLL_SECONDS))
+            return None
+
+    def _next_claim(self, slots: int) -> dict[str, Any]:
+        service = self.service
+        self.number += 1
+        request = {"type": service.task_type, "worker": self.id, "name": service.worker or service.consumer,
+                   "number": self.number, "slots": slots, "running": list(self.claims),
+                   "finished": list(self.finished)}
+        return request | ({"queue": service.queue} if service.queue else {})
+
+    def _send_claim(self, own: Cluster, request: Mapping[str, Any]) -> Any:
+        """Repeats the claim through an outage. Returns None if the worker ends first."""
+        failures = 0
+        while not self.ended.is_set():
+            # If two rounds of the nodes were in vain, the cluster may be slow rather than partly frozen.
+            is_slow = failures >= 2 * len(own.nodes)
+            own.timeout = self.cluster.timeout if is_slow else min(self.cluster.timeout, _CLAIM_SECONDS)
+            try:
+                response = own._ask("POST", self.claim_path, json.dumps(request), _BUILT_IN, False)
+                return own._parse(response, False)
+            except (Unreachable, Refused) as failure:
+                if isinstance(failure, Refused):
+                    if not _is_outage(failure):
+                        raise
+                    own._next()
+                failures += 1
+                if failures % len(own.nodes) == 0:
+                    self._warn(failure)
+                    self.ended.wait(_WORKER_RETRY_SECONDS)
+        return None
+
+    def _accept(self, request: Mapping[str, Any], grant: Mapping[str, Any]) -> None:
+        with self.changed:
+            del self.finished[:len(request["finished"])]
+            for number in grant.get("lost", ()):
+                if (claim := self.claims.get(number)) and not claim.is_lost:
+                    claim.is_lost = True
+                    _log.warning("quorate: the task %s has lost its lease, so another worker may repeat it",
+                                 claim.task.id)
+            if self._is_closing():
+                self.is_idle.clear()
+                self.is_due = self.is_due or bool(grant["tasks"])  # The next claim returns them.
+                return
+            for task in map(_task_from, grant["tasks"]):
+                self.claims[task.epoch] = _Claim(task)
+                self.ready.put(task)
+            if len(grant["tasks"]) < request["slots"] and not self.is_due:
+                self.is_idle.set()
+            else:
+                self.is_idle.clear()
+
+    def _keep_waiting(self) -> None:
+        with self.cluster._copy() as own:
+            own.timeout, own.patience = _TASK_WAIT_SECONDS, 0
+            while not self.ended.is_set() and self.is_idle.wait() and not self.ended.is_set():
+                try:
+                    status = own._ask("GET", self.wait_path, None, _BUILT_IN, False)[0]
+                except Unreachable as failure:
+                    self._warn(failure)
+                    self.ended.wait(_WORKER_RETRY_SECONDS)
+                    continue
+                if status >= 300:
+                    self.ended.wait(1)  # The claim shows whether the refusal is final.
+                if status != 202:
+                    with self.changed:
+                        self.is_idle.clear()
+                        self._claim_soon()
+
+    def _report_overdue(self) -> None:
+        while not self.ended.wait(_WORKER_RETRY_SECONDS):
+            with self.changed:
+                overdue = [claim for claim in self.claims.values() if claim.overdue_at <= _lease_clock()]
+            for claim in overdue:
+                try:
+                    is_running = claim.overdue_at == math.inf or self._is_kept(claim.task)
+                except (Unreachable, Refused) as failure:
+                    self._warn(failure)
+                    continue
+                with self.changed:
+                    if is_running and claim.overdue_at != math.inf:
+                        claim.overdue_at = _lease_clock() + self.service.handler_timeout
+                    else:
+                        claim.overdue_at = math.inf
+
+    def _is_kept(self, task: Task) -> bool:
+        """Reports an overdue handler, and returns whether it keeps its task because of heartbeats."""
+        seconds = self.service.handler_timeout
+        report = {"task": task.task, "overdue_ms": max(round(seconds * 1000), 1)}
+        report |= {"counts": True} if self.service.attempts_max else {}
+        if self.tasks._ask("POST", self.tasks.path, json.dumps(report)).get("running"):
+            return True
+        _log.warning("quorate: the handler of the task %s has not ended in %s s, so another may repeat it",
+                     task.id, seconds)
+        return False
+
+    def _warn(self, failure: Exception) -> None:
+        if _lease_clock() - self.warned_at > _WARNING_SECONDS:
+            self.warned_at = _lease_clock()
+            _log.warning("quorate: the worker for %s keeps trying; %s", self.service.task_type, failure)
+
+
+class _TaskEvents(threading.Event):
+    """Serves a cluster below feature level 10, whose tasks are events. It is set when that is to end."""
+
+    def __init__(self, service: _TaskService) -> None:
+        super().__init__()
+        self.service, self.probe_path = service, service.wait_path(uuid.uuid4().hex)
+
+    def is_set(self) -> bool:
+        return super().is_set() or self.service.stop.is_set()
+
+    def serve(self) -> None:
+        """Returns once the cluster has queues or `stop` is set, and the open tasks are reported."""
+        if self._has_queues():
+            return
+        service = self.service
+        is_default = service.queue in (None, _short_name(service.task_type))
+        is_unknown = service.workflow._actor._queries is None  # The consumer then gets the fitting error.
+        threading.Thread(target=self._watch_level, daemon=True).start()
+        try:
+            if is_default or is_unknown:
+                self._consume()
+            else:
+                _log.warning("quorate: the worker for the queue %s waits for feature level 10", service.queue)
+            while not self.is_set():
+                self.wait(_WORKER_POLL_SECONDS)
+        finally:
+            self.set()
+
+    def _has_queues(self) -> bool:
+        """Writes nothing. The wait of an unknown worker ends at once."""
+        with self.service.workflow._cluster._copy() as own:
+            status, _, content = own._ask("GET", self.probe_path, None, _BUILT_IN, False)
+        error = _error_in(status, content).get("error") if status >= 300 else None
+        return error not in ("not_spoken", "not_found")  # The latter comes from a node of 0.6.0.
+
+    def _watch_level(self) -> None:
+        while not self.wait(_LEVEL_CHECK_SECONDS):
+            with contextlib.suppress(Unreachable):
+                if self._has_queues():
+                    self.set()
+
+    def _consume(self) -> None:
+        service, workflow = self.service, self.service.workflow
+        tasks = _TaskHandler(workflow._cluster, workflow._path("/tasks"), service.handler, service.stop)
+        # The prefix tells the nodes that this worker need not hold back the feature level.
+        name = f"queues:{service.worker or uuid.uuid4()}"
+        try:
+            with contextlib.closing(tasks):
+                workflow._actor.consume(service.consumer, service.task_type, tasks.handle, stop=self,
+                                        worker=name, handler_timeout=service.handler_timeout,
+                                        concurrency=service.concurrency, attempts_max=service.attempts_max)
+        except Refused as refused:
+            if refused.status != 412 or "task queues" not in str(refused):
+                raise
 
 
 @dataclasses.dataclass
@@ -2227,7 +2637,7 @@ class _Job:
     retry_at: float = 0
     retry_pause: float = 0
     gives_up_at: float = math.inf  # While it keeps failing.
-    stuck_at: float = math.inf  # While it is open.
+    begun_at: float = math.inf  # While its handler runs.
 
 
 class _Worker:
@@ -2352,17 +2762,15 @@ class _Worker:
             counts = not _is_not_executed(failure)
             fate = "set aside" if counts and 0 < self.attempts_max <= job.attempts else "repeated"
             _log.exception("quorate: the handler failed for the event %s, which will be %s", event.id, fate)
-        if isinstance(result, Coroutine):
-            result.close()
-            raise TypeError("the handler is a coroutine: pass lambda event: asyncio.run(handler(event))")
+        _refuse_coroutine(result)
         with self.mutex:
             lane.end(job, reason, counts)
             self.changed.notify()
 
     def is_stuck(self, lane: _Lane) -> bool:
         """Whether one of the lane's events is overdue, or that of every thread. Its lease then runs out."""
-        now = _lease_clock()
-        overdue = {job for one in self.lanes for job in one.open if job.stuck_at <= now}
+        limit = _lease_clock() - self.handler_timeout
+        overdue = {job for one in self.lanes for job in one.open if job.begun_at <= limit}
         return not overdue.isdisjoint(lane.open) or len(overdue) >= self.concurrency
 
     def shares(self) -> tuple[int, collections.Counter[str]]:
@@ -2436,7 +2844,11 @@ class _Lane:
         return {"shard": self.shard, "shards": self.shards if self.worker.names_count else None}
 
     def _may_begin(self) -> bool:
-        return _lease_clock() < self.valid_until and not (self.hand_over or self.gives_way)
+        now = _lease_clock()
+        if now >= self.valid_until or self.gives_way:
+            return False
+        # A hand-over has to wait for a long event anyway, so the shard's other events go on meanwhile.
+        return not self.hand_over or any(now - job.begun_at > _LONG_EVENT_SECONDS for job in self.open)
 
     def next_job(self) -> _Job | None:
         """Returns the oldest job that may begin. One that waits to be repeated keeps its place."""
@@ -2488,7 +2900,7 @@ class _Lane:
             self._close(job)
             job.attempts -= 1
             return None
-        job.stuck_at = _lease_clock() + self.worker.handler_timeout
+        job.begun_at = _lease_clock()
         return dataclasses.replace(job.event, body=copy.deepcopy(job.event.body), epoch=self.epoch)
 
     def _is_unstored(self, job: _Job) -> bool:
@@ -2497,7 +2909,7 @@ class _Lane:
     def end(self, job: _Job, reason: str | None, counts: bool = True) -> None:
         """Ends an attempt, which has failed if there is a reason."""
         now = _lease_clock()
-        job.stuck_at, job.interrupted = math.inf, False
+        job.begun_at, job.interrupted = math.inf, False
         if not counts:
             job.attempts -= 1
             job.stored_attempts = min(job.stored_attempts, job.attempts)
@@ -2506,7 +2918,7 @@ class _Lane:
         elif 0 < self.worker.attempts_max <= job.attempts:
             job.event, job.reason = None, reason
         else:
-            job.retry_pause = min(max(2 * job.retry_pause, 0.1), 10)
+            job.retry_pause = _next_pause(job.retry_pause)
             job.retry_at = now + job.retry_pause
             job.gives_up_at = min(job.gives_up_at, now + self.worker.handler_timeout)
             if now >= job.gives_up_at and not self.worker.attempts_max:

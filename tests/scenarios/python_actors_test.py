@@ -9,6 +9,7 @@ import sys
 import threading
 import unittest
 import urllib.parse
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
@@ -168,6 +169,26 @@ class ScriptedTest(unittest.TestCase):
         with mock.patch("quorate._read_events", events), working(self.actor(), slow):
             wait_until("the release", lambda: self.grant["epoch"] == 0)
         self.assertEqual((self.seen, self.grant["cursor"]), ([1], 1))
+
+    def test_other_events_go_on_while_a_hand_over_waits_for_a_long_one(self) -> None:
+        def events(*_: object) -> Iterator[tuple[int, quorate.Event]]:
+            yield 1, quorate.Event("", "x::Paid", {}, "long", 1, 0)
+            is_asked.wait(TIMEOUT_SECONDS)
+            yield from ((n, quorate.Event("", "x::Paid", {}, "short", n, 0)) for n in (2, 3, 4))
+            self.server.closing.wait()
+
+        def handle(event: quorate.Event) -> None:
+            if event.key == "long":
+                self.grant["hand_over"], before = True, len(self.claims)
+                wait_until("renewals", lambda: len(self.claims) >= before + 2)
+                is_asked.set()
+                wait_until("the other events", lambda: len(self.seen) == 3)
+            self.record(event)
+
+        is_asked, self.grant["lease_ms"] = threading.Event(), 1000
+        with mock.patch("quorate._read_events", events), working(self.actor(), handle, concurrency=2):
+            wait_until("the release", lambda: self.grant["epoch"] == 0)
+        self.assertEqual((self.seen, self.grant["cursor"]), ([2, 3, 4, 1], 4))
 
     def test_a_worker_gives_up_a_shard_whose_event_keeps_failing(self):
         with working(self.actor(), lambda _: 1 / 0, handler_timeout=0.1):
