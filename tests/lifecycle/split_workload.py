@@ -6,6 +6,7 @@ import sys
 import threading
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from types import ModuleType
 
 from cluster import ROOT, TIMEOUT_SECONDS, Cluster, wait_until
 from workload import Client, Workload, Writes
@@ -68,12 +69,15 @@ class SplitWorkload(Workload):
                 kind.acknowledged = kind.slots
 
     @contextlib.contextmanager
-    def serving(self, workflow: str) -> Iterator[None]:
-        """Runs one worker for the workflow's tasks, which must not end before the block does."""
+    def serving(self, workflow: str, module: ModuleType = quorate) -> Iterator[None]:
+        """Runs one worker for the workflow's tasks, which must not end before the block does.
+
+        `module` is the Python client that it uses.
+        """
         logging.getLogger("quorate").setLevel(logging.ERROR)  # Each restart interrupts its streams.
         stop = threading.Event()
         addresses = [node.address for node in self.cluster.nodes]
-        with quorate.Cluster(*addresses, identity=None, patience=TIMEOUT_SECONDS, timeout=10) as client, \
+        with module.Cluster(*addresses, identity=None, patience=TIMEOUT_SECONDS, timeout=10) as client, \
                 ThreadPoolExecutor(1) as pool:
             worker = pool.submit(client.workflow(workflow).serve, "GetQuote", "quotes",
                                  lambda _: {"price": PRICE}, stop=stop)

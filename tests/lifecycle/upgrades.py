@@ -1,14 +1,18 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """The steps of a rolling upgrade, and the upgrades of features that the main cluster cannot have."""
+import contextlib
+import threading
 import time
 from collections.abc import Callable
 from pathlib import Path
+from types import ModuleType
 
 from bank_client import GROUP_0, REMINDED, Bank, Group, Worker
 from cluster import BUILD, Cluster, Node, wait_until
 from deployment import ACTOR_NODE, Deployment, Origin, level_of, set_level
 from etcd_mode import EtcdCluster
 from pools_rig import PoolCluster
+from released_client import TASK_EVENTS_RELEASE, TASK_QUEUES_LEVEL, released_client
 from split_workload import KEYSPACES, PRICE, SplitWorkload
 from workload import Client
 
@@ -154,8 +158,24 @@ def upgrade_pools(earlier: Origin) -> None:
         check_no_divergence(cluster)
 
 
+def refusal_of_worker(module: ModuleType, node: Node) -> str:
+    """Starts a worker of this Python client and stops it at once. Returns its error, if it has one."""
+    stop = threading.Event()
+    stop.set()
+    with module.Cluster(node.address, identity=None) as client:
+        try:
+            client.workflow("trip").serve("GetQuote", "quotes", print, stop=stop)
+        except module.Refused as refused:
+            return str(refused)
+    return ""
+
+
 def upgrade_workflows_and_splits(earlier: Origin) -> None:
-    """Runs stay open under load, and keyspaces double before, during and after the mixed versions."""
+    """Runs stay open under load, and keyspaces double before, during and after the mixed versions.
+
+    A worker of 0.6.0 shares the tasks with a new one until the level rises, and is refused afterwards.
+    """
+    old_client = released_client(TASK_EVENTS_RELEASE) if earlier.level < TASK_QUEUES_LEVEL else None
     errands = "/workflows/errand"
     counts = dict.fromkeys(KEYSPACES, 1)
 
@@ -184,7 +204,9 @@ def upgrade_workflows_and_splits(earlier: Origin) -> None:
         for key in "signal", "task":
             first.ok("POST", errands, {"trip": key, "quotes": 2})
         first.ok("POST", errands + "/signals/Confirm", {"trip": "task"})
-        with load.serving("trip"):
+        with load.serving("trip"), contextlib.ExitStack() as old_worker:
+            if old_client:
+                old_worker.enter_context(load.serving("trip", old_client))
             with load.running():
                 begin_split(*KEYSPACES)
                 finish_splits()
@@ -197,10 +219,13 @@ def upgrade_workflows_and_splits(earlier: Origin) -> None:
                     restart(third, build)
                 load.check()
             with load.running():
+                old_worker.close()
                 raise_level(cluster, earlier)
                 begin_split("trips")
                 finish_splits()
             load.check()
+        if old_client:
+            wait_until("the refusal", lambda: "task queues" in refusal_of_worker(old_client, first))
         first.ok("POST", errands + "/signals/Confirm", {"trip": "signal"})
         with load.serving("errand"):
             for key in "signal", "task":

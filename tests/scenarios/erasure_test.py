@@ -8,10 +8,10 @@ import subprocess
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-import workflows_test
 from actor_effects_test import fill_disk
 from cluster import TIMEOUT_SECONDS, full_run_only, wait_until
 from full_disk_test import in_private_mounts
+from python_actors_test import working
 from workflow_control_test import HAGGLE, ControlCase
 from workflows_test import PROGRAM, START
 
@@ -64,9 +64,10 @@ class ReaderTest(ErasureCase):
             self.assertEqual(["waiting" in run for run in listed], [bool(visible)])
         self.haggle.complete(self.task_token("a"), {"price": 9})
         self.assertEqual(self.call("GET", HAGGLE + "/run?key=a", token=tokens["owner"])["result"], 9)
-        for name in "owner", "support":
+        for name, status in ("owner", 403), ("support", 200):
             first = self.call("GET", "/keyspaces/trips/actors/haggle/events?key=a&from=0", token=tokens[name])
-            self.assertEqual("task" in first, name == "support")
+            self.assertNotIn("task", first)
+            self.call("GET", HAGGLE + "/queue?queue=GetQuote", status=status, token=tokens[name])
         self.haggle.start({"trip": "ab"})
         self.haggle.terminate("ab", "fraud")
         cancelled = self.call("POST", HAGGLE + "/cancel?key=ab", token=tokens["blind"])
@@ -128,13 +129,17 @@ class PurgeTest(ErasureCase):
     def test_a_purge_waits_for_a_consumer_and_a_node(self):
         self.open(3)
         text = marker("one")
-        with self.working(workflows_test.quote):
-            self.haggle.start({"trip": "first"})
-            self.haggle.result("first", TIMEOUT_SECONDS)
+
+        def consuming():
+            return working(self.client().actor("haggle"), print, consumer="quotes", types="Ended")
+
+        with consuming():
+            wait_until("the consumer of each shard",
+                       lambda: self.cli("actor", "consumers", "--keyspace=trips").count("quotes") == 2)
         self.end_with("one", text)
         self.cli("erase", "haggle", "one")
         self.assertIn("quotes", wait_until("the consumer to be named", lambda: self.obstacle("consumer")))
-        with self.working(workflows_test.quote):
+        with consuming():
             absent = self.cluster.nodes[2]
             absent.kill()
             wait_until("the node to be missed", lambda: self.obstacle(absent.name + ": it does not respond"))

@@ -47,9 +47,7 @@ class ControlCase(workflows_test.WorkflowCase):
         return value
 
     def task_token(self, key, attempt=1):
-        events = self.client().actor("haggle").events(key, 0, timeout=TIMEOUT_SECONDS)
-        with contextlib.closing(events):
-            return next(event.task for event in events if event.attempt == attempt)
+        return self.holder(HAGGLE).task(key, attempt)["task"]
 
     def wait_for_offer(self, key, price):
         wait_until("the offer", lambda: self.haggle.show(key)["status_value"] == {"price": price})
@@ -128,8 +126,9 @@ class ResponseTest(ControlCase):
         hasty.timeout = 0.5
         with self.assertRaises(quorate.Pending) as raised:
             hasty.workflow("haggle").signal("Offer", offer("a", 3), timeout=1.5)
+        token = self.task_token("a")
         self.assertIsNone(self.haggle.signal("Confirm", {"trip": "a"}))
-        self.haggle.fail(self.task_token("a"), "stopped")
+        self.haggle.fail(token, "stopped")
         self.assertEqual(raised.exception.wait(TIMEOUT_SECONDS), {"price": -1})
         again = self.haggle.signal("Offer", offer("a", 3), idempotency_key=raised.exception.idempotency_key)
         self.assertEqual(again, {"price": -1})
@@ -211,7 +210,7 @@ class TaskTest(ControlCase):
     def test_a_silent_attempt_times_out_and_the_next_gets_its_progress(self):
         self.open()
         self.haggle.start({"trip": "a", "quotes": 1000})
-        seen = []
+        seen, observer = [], self.client().workflow("haggle")
 
         def handle(task):
             seen.append((task.attempt, task.progress))
@@ -221,7 +220,7 @@ class TaskTest(ControlCase):
             if task.attempt == 3:
                 return {"price": 9}
             # Only the worker's own heartbeat can start this attempt's timeout.
-            self.task_token("a", attempt=3)
+            wait_until("the next attempt", lambda: observer.queue("GetQuote")["oldest"][0]["attempt"] == 3)
             try:
                 task.heartbeat("too late")
             except quorate.TaskCancelled:
@@ -245,7 +244,6 @@ class TaskTest(ControlCase):
                 task.heartbeat()
             return {"price": 9}
 
-        # All keys have one tag, so their tasks come in order.
         self.haggle.start({"trip": "{t}running", "quotes": HOUR_MS})
         self.haggle.heartbeat(self.task_token("{t}running"))
         self.haggle.signal("Confirm", {"trip": "{t}before"}, start={"trip": "{t}before"})
@@ -290,6 +288,16 @@ class TaskTest(ControlCase):
             self.assertRaisesRegex(quorate.RunFailed, "no stock", self.haggle.result, "b")
         self.log.exception.assert_not_called()
 
+    def test_a_task_that_runs_elsewhere_is_skipped_and_a_cancelled_one_fails(self):
+        handle = mock.Mock()
+        tasks = quorate._TaskHandler(quorate.Cluster(), "/tasks", handle, threading.Event())
+        for state, methods in ("running", ["GET"]), ("cancelled", ["GET", "POST"]):
+            with mock.patch.object(tasks, "_ask", return_value={"abandoned": False, state: True}) as ask:
+                tasks.handle(quorate.Event("id", "GetQuote", {}, "a", 1, 0, task="token"))
+            self.assertEqual([call.args[0] for call in ask.call_args_list], methods)
+        self.assertIn("cancelled", json.loads(ask.call_args.args[2])["failure"])
+        handle.assert_not_called()
+
     def test_a_deferral_needs_no_heartbeats_and_a_lost_one_fails_no_task(self):
         log = self.enterContext(mock.patch("quorate._log"))
 
@@ -298,8 +306,9 @@ class TaskTest(ControlCase):
             raise quorate.TaskDeferred
 
         tasks = quorate._TaskHandler(quorate.Cluster(), "/tasks", handle, threading.Event())
+        unknown_field = quorate.Refused(400, {"error": "wrong_field"})
         below_level_9 = quorate.Refused(400, {"error": "not_spoken"})
-        answers = [{"abandoned": False}, quorate.Unreachable(), below_level_9]
+        answers = [{"abandoned": False}, quorate.Unreachable(), unknown_field, below_level_9]
         with mock.patch.object(tasks, "_ask", side_effect=answers) as ask:
             tasks.handle(quorate.Event("id", "GetQuote", {}, "a", 1, 0, task="token"))
         self.assertEqual(json.loads(ask.call_args.args[2]), {"task": "token", "heartbeat": {}})
@@ -388,14 +397,14 @@ class AccessTest(ControlCase):
         client = self.user("client", grant("read"), grant("write", messages=["Book", "Offer"]))
         self.call("POST", OFFER + "?start=true", both, token=client)
         self.call("POST", OFFER + "?timeout_ms=500", offer("a", 3), status=202, token=client)
+        task = {"task": self.task_token("a")}
         blind = self.user("blind", grant("write", messages=["Offer", "Confirm"]))
         self.call("POST", OFFER, offer("a", 2), status=403, token=blind)
         self.call("POST", HAGGLE + "/signals/Confirm", {"trip": "a"}, token=blind)
 
-        # The owner of a run can read its task's token.
+        # A token is no credential.
         owner = self.user("owner", grant("read", "write"))
         worker = self.user("worker", grant("read", "write", prefix="haggle/"))
-        task = {"task": self.task_token("a")}
         for report in {"heartbeat": {"progress": "half"}}, {"result": {"price": 9}}:
             self.call("POST", HAGGLE + "/tasks", task | report, status=403, token=owner)
             self.call("POST", HAGGLE + "/tasks", task | report, token=worker)

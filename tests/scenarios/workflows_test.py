@@ -14,6 +14,7 @@ from actor_effects_test import fill_disk
 from cluster import BUILD, ROOT, TIMEOUT_SECONDS, Cluster, preloading, wait_until
 from full_disk_test import RESERVE_MIB, in_private_mounts, mount_small_disks
 from openapi_contract import DOCUMENT, read_checked, route_of
+from task_holder import TaskHolder
 
 sys.path.insert(0, str(ROOT / "samples/python"))
 import quorate  # noqa: E402
@@ -27,11 +28,26 @@ def quote(task):
     return {"price": 10 * task.body["number"]}
 
 
+@contextlib.contextmanager
+def serving(workflow, task_type, handler, consumer="tasks", stop=None, **options):
+    """Runs a worker until the block ends."""
+    stop = stop or threading.Event()
+    with ThreadPoolExecutor(1) as pool:
+        worker = pool.submit(workflow.serve, task_type, consumer, handler, stop=stop, **options)
+        try:
+            yield
+        finally:
+            stop.set()
+            worker.result()
+
+
 class WorkflowCase(unittest.TestCase):
-    def open(self, size=1, tls=False, small_disks=False, **environment):
+    def open(self, size=1, tls=False, small_disks=False, product_timeouts=False, **environment):
+        self.holders = {}
         self.log = self.enterContext(mock.patch("quorate._log"))
         settings = f"limits {{ disk-reserve = {RESERVE_MIB << 20} }}" if small_disks else ""
-        self.cluster = self.enterContext(Cluster(size, settings=settings, tls=tls))
+        self.cluster = self.enterContext(
+            Cluster(size, settings=settings, tls=tls, product_timeouts=product_timeouts))
         if small_disks:
             mount_small_disks(self.cluster, self.cluster.nodes)
         self.node = self.cluster.start(**{**START, **environment})[0]
@@ -39,10 +55,18 @@ class WorkflowCase(unittest.TestCase):
         self.node.wait_until_stable("trips")
         self.trips = self.client().workflow("trip")
 
-    def client(self):
+    def client(self, nodes=None, token=None):
         identity = str(self.cluster.path / "certs/admin") if self.cluster.tls else None
-        return self.enterContext(quorate.Cluster(*(node.address for node in self.cluster.nodes),
-                                                 identity=identity, patience=TIMEOUT_SECONDS, timeout=10))
+        addresses = [node.address for node in nodes or self.cluster.nodes]
+        return self.enterContext(quorate.Cluster(*addresses, identity=identity, token=token,
+                                                 patience=TIMEOUT_SECONDS, timeout=10))
+
+    def holder(self, root):
+        """Returns the worker that takes the tasks of the workflow with this path for the test."""
+        if root not in self.holders:
+            self.holders[root] = TaskHolder(self.client(), root, "GetQuote")
+            self.addCleanup(self.holders[root].close)
+        return self.holders[root]
 
     def cli(self, *arguments, code=0):
         result = self.cluster.cli("--timeout=60s", *arguments)
@@ -53,17 +77,8 @@ class WorkflowCase(unittest.TestCase):
         self.assertTrue(self.trips.start({"trip": key, "quotes": quotes}))
         self.trips.signal("Confirm", {"trip": key})
 
-    @contextlib.contextmanager
     def serving(self, handler, workflow=None, **options):
-        stop = threading.Event()
-        workflow = workflow or self.client().workflow("trip")
-        with ThreadPoolExecutor(1) as pool:
-            worker = pool.submit(workflow.serve, "GetQuote", "quotes", handler, stop=stop, **options)
-            try:
-                yield
-            finally:
-                stop.set()
-                worker.result()
+        return serving(workflow or self.client().workflow("trip"), "GetQuote", handler, **options)
 
 
 class HttpTest(WorkflowCase):
@@ -77,9 +92,6 @@ class HttpTest(WorkflowCase):
                 value = read_checked(DOCUMENT["paths"][route][method.lower()], response)
         self.assertEqual(response.status, status, (method, target, value))
         return value
-
-    def first_task(self, root, key):
-        return self.call("GET", root.replace("/workflows/", "/actors/") + f"/events?key={key}&from=0")
 
     def test_a_run_is_started_signalled_served_and_awaited(self):
         self.open()
@@ -96,7 +108,7 @@ class HttpTest(WorkflowCase):
             with ThreadPoolExecutor(1) as pool:
                 waiting = pool.submit(self.call, "GET", root + "/result?key=a%2Fb&timeout_ms=60000")
                 self.call("POST", root + "/signals/Confirm", {"trip": "a/b"})
-                event = self.first_task(root, "a%2Fb")
+                event = self.holder(root).task("a/b")
                 self.assertEqual((event["id"][:5], event["attempt"]), ("task-", 1))
                 for wrong in ({}, {"result": {"cost": 1}}, {"result": "7"}, {"failure": 1}, {"other": 1},
                               {"task": "AAAA"}, {"result": {"price": 1}, "failure": "both"}):
@@ -146,7 +158,7 @@ class HttpTest(WorkflowCase):
                 listed, start = listed + [run["key"] for run in page["runs"]], page["next"]
             self.assertEqual(listed, readable)
 
-        report = {"task": self.first_task(TRIP, "ada1")["task"], "result": {"price": 1}}
+        report = {"task": self.holder(TRIP).task("ada1")["task"], "result": {"price": 1}}
         for method, target, body, denied, allowed in [
                 ("GET", "/runs", None, "other", "ada"),
                 ("POST", "", {"trip": "bob3"}, "ada", "worker"),
@@ -399,7 +411,7 @@ class OperatorTest(WorkflowCase):
 
         self.assertEqual(findings("--actor-delay-max=600000"), [])
         [finding] = wait_until("the finding", lambda: findings("--actor-delay-max=1000"))
-        self.assertRegex(finding, r'"t0" of the workflow trip .* perform GetQuote')
+        self.assertRegex(finding, r'"GetQuote" of the workflow trip has no worker .* the run "t\d"')
         with self.serving(quote):
             for key in keys:
                 self.trips.result(key, TIMEOUT_SECONDS)

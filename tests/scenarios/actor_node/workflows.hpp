@@ -31,7 +31,22 @@ struct Offer {
   std::int64_t price = 0;
   QUORATE_FIELDS(Offer, trip, price)
 };
-QUORATE_MESSAGE_BLOCK(2, Book, Confirm, GetQuote, Quote, Offer)
+struct Batch {
+  std::string name;
+  std::int64_t parts = 1;
+  std::int32_t priority = 0;
+  std::string group;
+  std::string queue;
+  std::uint32_t padding_bytes = 0;
+  QUORATE_FIELDS(Batch, name, parts, priority, group, queue, padding_bytes)
+  QUORATE_DEFAULTS(parts, priority, group, queue, padding_bytes)
+};
+struct Part {
+  std::int64_t number = 0;
+  std::string padding;
+  QUORATE_FIELDS(Part, number, padding)
+};
+QUORATE_MESSAGE_BLOCK(2, Book, Confirm, GetQuote, Quote, Offer, Batch, Part)
 
 namespace trips {
 
@@ -112,6 +127,27 @@ struct haggle {
   }
 };
 
+/// Has workers do the parts from 1 on, with the input's options, and returns the sum of their results. It exists with WORKFLOWS=queues.
+struct batch {
+  static constexpr std::string_view keyspace = "trips";
+  static std::string key(const Batch& input) { return input.name; }
+
+  [[nodiscard]] std::int64_t run(const Batch& input, quorate::flow& flow) const {
+    std::vector<Part> parts;
+    for (std::int64_t number = 1; number <= input.parts; ++number)
+      parts.push_back({number, std::string(input.padding_bytes, 'x')});
+    const quorate::task_options options{.attempts_max = 3,
+                                        .pause = std::chrono::milliseconds{10},
+                                        .priority = input.priority,
+                                        .group = input.group,
+                                        .queue = input.queue};
+    std::int64_t sum = 0;
+    for (const auto& result : flow.perform_all<std::int64_t>(parts, options))
+      sum += *result;
+    return sum;
+  }
+};
+
 /// With WORKFLOWS=haggling, the program also has these.
 inline std::vector<quorate::replicated_actor> haggling() {
   return {quorate::make_workflow<haggle>("haggle"),
@@ -126,6 +162,8 @@ inline std::vector<quorate::replicated_actor> workflows(std::string_view release
                   quorate::make_workflow("errand", instance)};
   if (release == "haggling")
     std::ranges::move(haggling(), std::back_inserter(all));
+  if (release == "queues")
+    all.push_back(quorate::make_workflow<batch>("batch"));
   return all;
 }
 
