@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/cli/dev_cluster.hpp"
 
+#include "actors/wording.hpp"
 #include "runtime/base/sockets/ip_address.hpp"
+#include "runtime/base/sockets/web_origin.hpp"
 #include "runtime/cli/certified.hpp"
 
 #include <nlohmann/json.hpp>
@@ -38,6 +40,14 @@ std::optional<owned_descriptor> claim_port(std::uint16_t port) {
   return claim;
 }
 
+std::vector<std::string> allowed_origins(const invocation& args) {
+  std::vector<std::string> origins;
+  for (const auto& given : args.list("--allow-origin"))
+    if (const auto fault = normalize_origin(origins.emplace_back(given)); !fault.empty())
+      throw std::invalid_argument{"--allow-origin: " + quoted(given) + " " + fault};
+  return origins;
+}
+
 void stop_nodes(const std::vector<dev_node*>& nodes) {
   logged_process::stop(std::vector<logged_process*>(nodes.begin(), nodes.end()));
 }
@@ -45,7 +55,7 @@ void stop_nodes(const std::vector<dev_node*>& nodes) {
 }  // namespace
 
 dev_cluster::dev_cluster(const invocation& args, std::string program)
-    : program_(std::move(program)), directory_(args.path("--dir")) {
+    : program_(std::move(program)), allowed_origins_(allowed_origins(args)), directory_(args.path("--dir")) {
   std::signal(SIGCHLD, SIG_DFL);
   const auto existing = directory_.nodes();
   const auto has_certificates = std::filesystem::exists(directory_.curl_config());
@@ -120,6 +130,8 @@ void dev_cluster::write_config(const std::string& protocol) const {
         << R"(, http = "127.0.0.1:)" << node.http_port << R"(", etcd = "127.0.0.1:)" << node.etcd_port
         << "\" },\n";
   out << "  ]\n";
+  if (!allowed_origins_.empty())
+    out << "  allowed-origins = " << nlohmann::json(allowed_origins_).dump() << "\n";
   if (tls_)
     out << R"(  tls { ca = "certs/ca.pem", certificate = "certs/{node}.pem", )"
            R"(key = "certs/{node}.key", crl = "certs/crl.pem" })"

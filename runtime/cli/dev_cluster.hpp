@@ -61,6 +61,7 @@ private:
 
   caught_signals signals_{SIGCHLD};
   std::string program_;
+  std::vector<std::string> allowed_origins_;
   dev_directory directory_;
   std::vector<owned_descriptor> port_claims_;
   std::vector<dev_node> nodes_;

@@ -63,7 +63,10 @@ void add_dev_command(command& root) {
             text_value("--protocol", "Bootstrap with this consensus protocol")
                 .one_of("mencius paxos raft")
                 .by_default("mencius"),
-            flag("--tls", "Create certificates, and require TLS and a user")},
+            flag("--tls", "Create certificates, and require TLS and a user"),
+            text_value("--allow-origin",
+                       "Let web pages of this origin, such as http://localhost:5173, call the HTTP API")
+                .repeated()},
            run_dev)
       .with_details("It prints how to connect.");
 }

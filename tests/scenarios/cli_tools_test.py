@@ -125,6 +125,24 @@ class Dev(unittest.TestCase):
         self.assertFalse(any(map(is_running, nodes)))
         self.assertFalse(Path(re.search(r"Data and logs: (\S+)", screen)[1]).exists())
 
+    def test_pages_of_the_allowed_origins_may_call_the_api(self):
+        kept = f"--dir={self.enterContext(tempfile.TemporaryDirectory())}"
+        first, second = "http://localhost:5173", "https://app.example.com"
+        for options, allowed in ((["--nodes=1", f"--allow-origin={first}"], [first]),
+                                 ([f"--allow-origin={first}/", "--allow-origin", second], [first, second]),
+                                 ([], [])):
+            process, cluster = self.start(kept, *options)
+            for origin in first, second:
+                with closing(HTTPConnection(cluster["endpoints"].removeprefix("http://"))) as connection:
+                    connection.request("GET", "/livez", headers={"Origin": origin})
+                    self.assertEqual(connection.getresponse().getheader("Access-Control-Allow-Origin"),
+                                     origin if origin in allowed else None)
+            process.terminate()
+            process.wait()
+        refused = quorate("dev", kept, "--reset", "--allow-origin=localhost:5173")
+        self.assertIn(b'--allow-origin: "localhost:5173" must begin with https:// or http://', refused.stderr)
+        self.assertTrue(Path(kept.removeprefix("--dir="), "n1").exists())
+
     def test_data_can_be_kept_and_no_node_survives_a_kill(self):
         folder = self.enterContext(tempfile.TemporaryDirectory())
         kept = f"--dir={folder}/kept"
