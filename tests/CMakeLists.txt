@@ -107,8 +107,8 @@ add_test(NAME console_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/console/nodes.py
   "${CMAKE_CURRENT_SOURCE_DIR}/console/run.sh")
 add_test(NAME chat_page_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/console/chat.py" "${PROJECT_BINARY_DIR}")
 
-# samples/typescript, with the types that npm's generator makes from a node's OpenAPI document.
-add_test(NAME typescript_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/samples/typescript_test.py" "${PROJECT_BINARY_DIR}")
+# The TypeScript package, installed from its packed file, and samples/render.
+add_test(NAME typescript_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/typescript/run.py" "${PROJECT_BINARY_DIR}")
 
 # The first command of the README, with the programs that are built.
 add_test(NAME quickstart_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/quickstart/run.py" "${PROJECT_BINARY_DIR}")

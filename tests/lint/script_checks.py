@@ -92,7 +92,8 @@ def plan_shell(selected: list[Path], importable: list[Path]) -> Iterator[Check]:
 def plan_javascript(selected: list[Path], importable: list[Path]) -> Iterator[Check]:
     yield Check("biome", selected, [THIS_FILE, NPM_LOCK, CONFIG / "biome.json"], [], partial(biome, selected))
     # A project with a tsconfig.json has packages of its own, so its test compiles it.
-    loose = [path for path in selected if not (path.parent / "tsconfig.json").exists()]
+    loose = [path for path in selected if not any(
+        (ROOT / folder / "tsconfig.json").exists() for folder in path.relative_to(ROOT).parents)]
     if files := [path for path in loose if not is_test(path)]:
         yield Check("tsc", files, [THIS_FILE, NPM_LOCK, CONFIG / "tsconfig.json", *importable], [],
                     partial(tsc, files, importable))

@@ -21,7 +21,7 @@ export interface RunStep {
   cancelled?: boolean;
   cancelRequested?: boolean;
   winner?: number;
-  /** The last heartbeats of its open tasks. */
+  /** The last heartbeats of its open tasks. `Run.waiting` lacks them. */
   progress?: { item: number; text: string }[];
   outcomes: StepOutcome[];
 }

@@ -17,6 +17,7 @@ import {
 } from "./claim_messages.ts";
 
 const CONCURRENCY_MAX = 1024;
+const NO_QUEUES = "a worker needs task queues: upgrade all nodes, and raise the cluster's feature level";
 
 async function settingsOf({ route, task, handler, options }: WorkerPlan): Promise<ClaimSettings> {
   const {
@@ -41,10 +42,8 @@ function errorOf({ status, error }: FromClaimer & { kind: "failed" }, { route }:
   // A node without queues does not know the route.
   const isKnown = route.client.actors.has(route.name);
   const lacksQueues = error.error === "not_spoken" || (error.error === "not_found" && isKnown);
-  const advice = lacksQueues
-    ? " A worker needs task queues: upgrade all nodes, and raise the feature level."
-    : "";
-  return new Refused(status, { ...error, message: error.message + advice });
+  const message = lacksQueues ? NO_QUEUES : error.message;
+  return new Refused(status, { ...error, message });
 }
 
 class Worker {
