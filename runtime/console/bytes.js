@@ -18,6 +18,18 @@ export const arrayOf = bytes => Uint8Array.from(bytes, byte => byte.charCodeAt(0
 export const encode = text => Array.from(new TextEncoder().encode(text), byte => String.fromCharCode(byte)).join("");
 
 /**
+ * Returns a field of a response, which has it as text or in base64.
+ * @param {object} object
+ * @param {string} field
+ * @returns {Bytes}
+ */
+export function bytesOf(object, field) {
+  const fields = /** @type {Record<string, string | undefined>} */ (object);
+  const text = fields[field];
+  return text === undefined ? atob(fields[`${field}_base64`] ?? "") : encode(text);
+}
+
+/**
  * Returns null unless the bytes are UTF-8.
  * @param {Bytes} bytes
  */

@@ -2,6 +2,10 @@
 // Loads data for a component.
 // @ts-expect-error The build fetches this module.
 import {useEffect, useState} from "./preact-htm.js";
+import {parseExcept} from "./exact_json.js";
+import {ask} from "./node.js";
+
+const pollMs = 2000;
 
 /**
  * Calls `load` whenever `inputs` change. The result is empty meanwhile, and never belongs to earlier inputs.
@@ -24,4 +28,32 @@ export function useLoaded(load, inputs) {
     };
   }, [id]);
   return result.id === id ? result : {};
+}
+
+/**
+ * Requests `path` repeatedly. A refused user is not asked again, because each refusal is audited.
+ * @param {string} path
+ * @param {string[]} exactFields remain JSON text; see `parseExcept`
+ */
+export function usePolled(path, exactFields = []) {
+  const [got, setGot] = useState({});
+  useEffect(() => {
+    let shown = true;
+    async function poll() {
+      try {
+        const text = document.hidden ? null : await (await ask(path, {raw: true})).text();
+        if (shown && text) setGot({path, answer: parseExcept(text, exactFields)});
+      } catch (error) {
+        const {message, status, code} = /** @type {Error & {status: number, code?: string}} */ (error);
+        if (shown) setGot({path, problem: message, code});
+        if (status === 403) return;
+      }
+      setTimeout(() => shown && poll(), pollMs);
+    }
+    poll();
+    return () => {
+      shown = false;
+    };
+  }, [path]);
+  return got.path === path ? got : {};
 }

@@ -3,7 +3,7 @@
 // JSON is sent as it was typed, because JavaScript would round a 64-bit integer.
 // @ts-expect-error The build fetches this module.
 import {html} from "./preact-htm.js";
-import {encode, keyText} from "./bytes.js";
+import {bytesOf, keyText} from "./bytes.js";
 import {Failed, Field, Select, Tick} from "./controls.js";
 import {checkedJson, indented, parseExcept} from "./exact_json.js";
 import {cut} from "./format.js";
@@ -35,7 +35,7 @@ const ruleHelp = `Set either cron (five fields, in time_zone or else UTC) or eve
 const templates = new Map().set("quorate::schedule_rule", rule).set("quorate::change_schedule", {rule});
 
 /** @type {(run: {key?: string, key_base64?: string}) => import("./bytes.js").Bytes} */
-export const keyOf = run => (run.key === undefined ? atob(run.key_base64 ?? "") : encode(run.key));
+export const keyOf = run => bytesOf(run, "key");
 
 /** @type {(name: string, label: string, text?: string) => unknown} */
 const textArea = (name, label, text = "") => html`<label>
@@ -150,7 +150,7 @@ function heartbeatText({abandoned, cancelled}) {
 export const taskDialog = (root, workflow) => ({
   title: `Report a task of ${workflow.name}`,
   button: "Report",
-  children: html`<${Field} name="task" label="Token: the field “task” of the task's event" class="code" required autofocus />
+  children: html`<${Field} name="task" label="Token: the field “task” of the task that a worker has got" class="code" required autofocus />
     <fieldset>
       <legend>Report</legend>
       ${reports.map(

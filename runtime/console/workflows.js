@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The tab "Workflows": a page of one workflow's runs, and the steps of the selected run.
+// The tab "Workflows": a page of one workflow's runs, the steps of the selected run, and its task queues.
 // @ts-expect-error The build fetches this module.
-import {html, useEffect, useState} from "./preact-htm.js";
+import {html, useState} from "./preact-htm.js";
 import {openDialog} from "./actions.js";
 import {encode, keyText, percentEncoded} from "./bytes.js";
 import {Failed, Field, Pager, Quiet, Select, Table} from "./controls.js";
-import {parseExcept} from "./exact_json.js";
 import {clock, cut, duration} from "./format.js";
+import {usePolled} from "./loading.js";
 import {ask} from "./node.js";
+import {Queues} from "./queues.js";
 import {RunTimeline} from "./run_timeline.js";
 import {keyOf, signalDialog, startDialog, taskDialog} from "./workflow_dialogs.js";
 
@@ -20,37 +21,9 @@ import {keyOf, signalDialog, startDialog, taskDialog} from "./workflow_dialogs.j
  * @typedef {import("./workflow_dialogs.js").Workflow} Workflow
  */
 
-const pollMs = 2000;
 const textMax = 300;
 const statuses = ["running", "stopped", "completed", "failed", "cancelled", "terminated"];
 const jsonFields = ["input", "status_value", "result", "body"];
-
-/**
- * Requests `path` repeatedly. A refused user is not asked again, because each refusal is audited.
- * @param {string} path
- */
-function usePolled(path) {
-  const [got, setGot] = useState({});
-  useEffect(() => {
-    let shown = true;
-    async function poll() {
-      try {
-        const text = document.hidden ? null : await (await ask(path, {raw: true})).text();
-        if (shown && text) setGot({path, answer: parseExcept(text, jsonFields)});
-      } catch (error) {
-        const {message, status} = /** @type {Error & {status: number}} */ (error);
-        if (shown) setGot({path, problem: message});
-        if (status === 403) return;
-      }
-      setTimeout(() => shown && poll(), pollMs);
-    }
-    poll();
-    return () => {
-      shown = false;
-    };
-  }, [path]);
-  return got.path === path ? got : {};
-}
 
 /** @type {(root: string, key: string, verb: "Cancel" | "Retry" | "Erase", effect: string, done?: () => void) => unknown} */
 function control(root, key, verb, effect, done) {
@@ -101,7 +74,7 @@ function RunSteps({root, runKey, mayChange, erased}) {
   // The details need `admin`, and each refusal is audited.
   const details = mayChange ? "&details=true" : "";
   /** @type {{answer?: Run, problem?: string}} */
-  const {answer: run, problem} = usePolled(`${root}/run?key=${percentEncoded(runKey)}${details}`);
+  const {answer: run, problem} = usePolled(`${root}/run?key=${percentEncoded(runKey)}${details}`, jsonFields);
   if (!run) return problem && html`<${Failed} text=${problem} />`;
   const facts = {
     Input: run.input,
@@ -131,7 +104,7 @@ function RunSteps({root, runKey, mayChange, erased}) {
 function RunList({root, query, mayChange}) {
   const [from, setFrom] = useState("");
   const [selected, select] = useState(null);
-  const {answer: page, problem} = usePolled(`${root}/runs?limit=25&from=${from}&${query}`);
+  const {answer: page, problem} = usePolled(`${root}/runs?limit=25&from=${from}&${query}`, jsonFields);
   if (!page) return problem && html`<${Failed} text=${problem} />`;
   /** @param {Run} run */
   const row = run => html`<tr key=${keyOf(run)}>
@@ -186,5 +159,6 @@ export function Workflows({workflows, view, mayChange}) {
         ${mayChange && status === "stopped" && controlAll(root, query, "Retry", selection)}
       </p>
     </section>
-    <${RunList} key=${root + query} root=${root} query=${query} mayChange=${mayChange} />`;
+    <${RunList} key=${root + query} root=${root} query=${query} mayChange=${mayChange} />
+    <${Queues} key=${root} root=${root} mayChange=${mayChange} />`;
 }

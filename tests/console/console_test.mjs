@@ -16,6 +16,7 @@ import {checkKeys} from "./keys_test.mjs";
 import {checkPlacementView, checkTolerance} from "./keyspaces_test.mjs";
 import {checkOutages} from "./outages_test.mjs";
 import {checkPoolTables} from "./pools_test.mjs";
+import {checkQueues} from "./queues_test.mjs";
 import {checkTimeline} from "./timeline_test.mjs";
 import {checkWorkflowDialogs, checkWorkflows} from "./workflows_test.mjs";
 
@@ -381,6 +382,7 @@ try {
   await checkExactEntities({...tools, has});
   await checkWorkflows({page, check, expect, has, noFaults, attack});
   await checkWorkflowDialogs({...tools, has, attack, address: process.env.QUORATE_CONSOLE_WORKFLOWS});
+  await checkQueues({...tools, has, attack});
   await checkEntities({...tools, has, attack, address: process.env.QUORATE_CONSOLE_ENTITIES});
   await checkTimeline({...tools, has, attack});
 } catch (error) {

@@ -45,6 +45,7 @@ export async function checkWorkflows({page, check, expect, has, noFaults, attack
       "/keyspaces/k/workflows/w/runs?limit=1000&from=&status=stopped&prefix=": {runs: [run], next: "62"},
       "/keyspaces/k/workflows/w/runs?limit=1000&from=62&status=stopped&prefix=": {runs: [{...run, key: "b"}], next: null},
       "/keyspaces/k/workflows/w/retry?key=b": run,
+      "/keyspaces/k/workflows/w/queues?limit=25&from=": {queues: [], next: null},
     },
   );
   await check("a run with a binary key shows its steps, and its texts stay text", async () => {
@@ -92,18 +93,22 @@ export async function checkWorkflowDialogs(tools) {
   const runOf = async key => JSON.parse(await ask("GET", `${haggle}/run?key=${key}`));
   const start = trip => ask("POST", haggle, JSON.stringify({trip, quotes: 0}));
 
-  /** Returns the token of a run's first task, from the stream of its events. */
-  const tokenOf = key =>
-    page.evaluate(async path => {
-      const {ask} = await import("/console/node.js");
-      const stream = (await ask(path, {raw: true})).body.pipeThrough(new TextDecoderStream());
-      let text = "";
-      for await (const chunk of stream) {
-        text += chunk;
-        const data = text.match(/^data: ?(.*"task".*)\n/m);
-        if (data) return JSON.parse(data[1]).task;
+  const tokens = new Map();
+  let claims = 0;
+  const claim = async fields =>
+    JSON.parse(await ask("POST", `${haggle}/claim`, JSON.stringify({type: "GetQuote", worker: "w", number: ++claims, ...fields})));
+  /** Returns the token of a run's first task. It takes tasks as a worker does, and defers them, so that no lease ends. */
+  async function tokenOf(key) {
+    for (const deadline = Date.now() + 15_000; !tokens.has(key); ) {
+      expect(Date.now() < deadline, `the queue has no task of the run ${key}`);
+      for (const task of (await claim({slots: 1})).tasks) {
+        await ask("POST", `${haggle}/tasks`, JSON.stringify({task: task.task, deferred: true}));
+        await claim({finished: [task.claim]});
+        if (!tokens.has(task.key)) tokens.set(task.key, task.task);
       }
-    }, `/keyspaces/trips/actors/haggle/events?key=${key}&from=0`);
+    }
+    return tokens.get(key);
+  }
   async function closeDialog() {
     await page.keyboard.press("Escape");
     await untilGone(15, "dialog");
