@@ -126,7 +126,9 @@ EXPECTED = {
     **{f"{method} /workflows/{{name}}{rest}": (KNOWN, "/workflows/missing" + rest.format(message="Pay"))
        for method, rest in [("GET", "/run"), ("GET", "/result"), ("GET", "/runs"), ("POST", ""),
                             ("POST", "/signals/{message}"), ("POST", "/cancel"), ("GET", "/tasks"),
-                            ("POST", "/tasks")]},
+                            ("POST", "/tasks"), ("POST", "/claim"), ("GET", "/wait"), ("GET", "/queues"),
+                            ("GET", "/queue")]},
+    "PATCH /workflows/{name}/queue": (ADMINS, "/workflows/missing/queue"),
     **{f"POST /workflows/{{name}}/{action}": (ADMINS, f"/workflows/missing/{action}")
        for action in ("retry", "terminate", "erase")},
     "DELETE /pools/{name}/fences": (ADMINS, "/pools/missing/fences"),

@@ -286,7 +286,11 @@ bool is_for_limited_users(const http_page& page, http_method method) {
   const auto is_lease = path.starts_with("/leases");
   // A worker needs all keys of an actor.
   if (path == "/actors/{name}/lease" || path == "/actors/{name}/consumer" ||
-      path == "/workflows/{name}/tasks")
+      path == "/workflows/{name}/tasks" || path == "/workflows/{name}/claim" ||
+      path == "/workflows/{name}/wait")
+    return false;
+  // So does a reader of its queues.
+  if (path.starts_with("/workflows/{name}/queue"))
     return false;
   // The twins have no pools, and a call reads no data.
   if (path == "/pools/{name}/{message}")

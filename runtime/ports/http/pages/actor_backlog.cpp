@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The routes that list and repair one group's timers, messages, dead letters and consumers.
-#include "runtime/encoding/base64.hpp"
 #include "runtime/encoding/hex.hpp"
 #include "runtime/framework/effects/effect_admin.hpp"
 #include "runtime/framework/effects/event_retention.hpp"
+#include "runtime/framework/queues/queue_requests.hpp"
 #include "runtime/framework/replicated/codec/json_codec.hpp"
 #include "runtime/machines/actor_machine.hpp"
 #include "runtime/ports/gateway/monitor_backend.hpp"
 #include "runtime/ports/http/http_options.hpp"
 #include "runtime/ports/http/json_text.hpp"
 #include "runtime/ports/http/pages/actor_repairs.hpp"
+#include "runtime/ports/http/pages/json_body.hpp"
 #include "runtime/ports/http/pages/pages.hpp"
 #include "runtime/ports/http/pages/paging.hpp"
 
@@ -43,11 +44,16 @@ nlohmann::ordered_json retention_json(const effect_wire::Head& head) {
           {"event_bytes", head.event_bytes()}};
 }
 
-void set_bytes_field(nlohmann::ordered_json& object, const std::string& name, const std::string& bytes) {
-  if (is_utf8(bytes))
-    object[name] = bytes;
-  else
-    object[name + "_base64"] = encoding::to_base64(bytes);
+/// Names the queue that a letter is for, and says what a message between a queue and a run is.
+void describe_queue_letter(nlohmann::ordered_json& entry, const effect_wire::Letter& letter) {
+  if (const auto queue = queue_name_in(letter.to().key()))
+    entry["queue"] = *queue;
+  const auto message = letter.type().starts_with(workflow_messages::prefix)
+                           ? parse_queue_message(letter.body())
+                           : std::nullopt;
+  if (const auto* field =
+          message ? queue_wire::Message::descriptor()->FindFieldByNumber(message->what_case()) : nullptr)
+    entry["queue_message"] = field->name();
 }
 
 nlohmann::ordered_json letter_json(const effect_wire::Letter& letter, Selection::Table table) {
@@ -67,6 +73,7 @@ nlohmann::ordered_json letter_json(const effect_wire::Letter& letter, Selection:
   }
   entry[table == Selection::TIMERS ? "due_ms" : "time_ms"] = letter.time_ms();
   entry["message"] = letter.type();
+  describe_queue_letter(entry, letter);
   if (table == Selection::DEAD_LETTERS)
     entry["reason"] = letter.reason();
   entry.update(nlohmann::ordered_json::parse("{" + stored_body_fields(letter.type(), letter.body()) + "}"));

@@ -135,6 +135,7 @@ page_result change_consumer_lease(const page_request& asked, const edge_backend&
   if (consume.has_set_aside())
     if (auto refusal = refuse_below_level(node, consumer_jobs_level, "Setting an event aside"))
       return std::move(*refusal);
+  consume.set_knows_queues(worker->starts_with("queues:"));
   consume.set_holder(hash_bytes(0, *worker));
   consume.mutable_types()->Assign(types.begin(), types.end());
   consume.mutable_recorded_types()->Assign(unknown.begin(), unknown.end());

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // GET /actors/NAME/events: the events that an actor publishes in one group, as server-sent events.
+#include "runtime/ports/http/pages/actor_events.hpp"
+
 #include "actors/wording.hpp"
 #include "runtime/framework/effects/effect_rows.hpp"
 #include "runtime/framework/effects/event_table.hpp"
 #include "runtime/framework/host/actor_placement.hpp"
+#include "runtime/framework/queues/queue_requests.hpp"
 #include "runtime/framework/replicated/codec/json_codec.hpp"
 #include "runtime/framework/replicated/event_types.hpp"
 #include "runtime/framework/replicated/trace_link.hpp"
@@ -32,40 +35,9 @@ void append_cause(std::string& out, std::uint64_t wait) {
     append_json_string(out += R"(,"cause":)", hexadecimal(wait));
 }
 
-/// It depends only on the event and its group, so all streams of that group can share it.
-void append_actor_event(std::string& out, const effect_wire::Event& event, const shard_selector& group) {
-  const auto& retried = event.retried();
-  const auto is_retry = event.has_retried();
-  const auto& type = is_retry ? retried.type() : event.type();
-  out += R"({"id":)";
-  if (event.has_task()) {
-    append_json_string(out, task_id(event.task().ticket()));
-    append_number(out += R"(,"attempt":)", std::uint64_t{event.task().ticket().attempt()} + 1);
-    append_json_string(out += R"(,"task":)", task_token(event));
-  } else {
-    append_json_string(out, event_id(group.keyspace, group.shard, event));
-  }
-  append_number(out += R"(,"position":)", event.position());
-  append_number(out += R"(,"time_ms":)", is_retry ? retried.time_ms() : event.time_ms());
-  if (!event.trace().empty())
-    append_json_string(out += R"(,"traceparent":)", trace_link::traceparent(event.trace()));
-  if (const auto state = trace_link::tracestate(event.trace()); !state.empty())
-    append_json_string(out += R"(,"tracestate":)", state);
-  append_cause(out, event.wait());
-  if (is_retry)
-    append_bytes_field(out += ',', "consumer", retried.job().consumer());
-  if (event.from().has_key())
-    append_bytes_field(out += ',', "key", event.from().key());
-  append_json_string(out += R"(,"type":)", type);
-  const auto& body = is_retry ? retried.body() : event.body();
-  if (workflow_wire::Ended ended; type == workflow_messages::ended && ended.ParseFromString(body))
-    append_run_end(out += R"(,"body":)", ended);
-  else
-    out.append(",").append(stored_body_fields(type, body));
-  out += '}';
-}
-
 bool is_hidden(const effect_wire::Event& event, const stream_wish& stream) {
+  if (is_queue_key(event.from().key()))
+    return true;
   return stream.key &&
          (event.visibility() != effect_wire::Event::OPEN || (is_task_event(event) && !stream.shows_tasks));
 }
@@ -123,6 +95,38 @@ std::set<std::string> published_event_types() {
 }
 
 }  // namespace
+
+void append_actor_event(std::string& out, const effect_wire::Event& event, const shard_selector& group) {
+  const auto& retried = event.retried();
+  const auto is_retry = event.has_retried();
+  const auto& type = is_retry ? retried.type() : event.type();
+  out += R"({"id":)";
+  if (event.has_task()) {
+    append_json_string(out, task_id(event.task().ticket()));
+    append_number(out += R"(,"attempt":)", std::uint64_t{event.task().ticket().attempt()} + 1);
+    append_json_string(out += R"(,"task":)", task_token(event));
+  } else {
+    append_json_string(out, event_id(group.keyspace, group.shard, event));
+  }
+  append_number(out += R"(,"position":)", event.position());
+  append_number(out += R"(,"time_ms":)", is_retry ? retried.time_ms() : event.time_ms());
+  if (!event.trace().empty())
+    append_json_string(out += R"(,"traceparent":)", trace_link::traceparent(event.trace()));
+  if (const auto state = trace_link::tracestate(event.trace()); !state.empty())
+    append_json_string(out += R"(,"tracestate":)", state);
+  append_cause(out, event.wait());
+  if (is_retry)
+    append_bytes_field(out += ',', "consumer", retried.job().consumer());
+  if (event.from().has_key())
+    append_bytes_field(out += ',', "key", event.from().key());
+  append_json_string(out += R"(,"type":)", type);
+  const auto& body = is_retry ? retried.body() : event.body();
+  if (workflow_wire::Ended ended; type == workflow_messages::ended && ended.ParseFromString(body))
+    append_run_end(out += R"(,"body":)", ended);
+  else
+    out.append(",").append(stored_body_fields(type, body));
+  out += '}';
+}
 
 http_answer unknown_event_type(const std::string& name) {
   const auto known = published_event_types();

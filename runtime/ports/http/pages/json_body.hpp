@@ -7,6 +7,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include <initializer_list>
 #include <map>
 
 namespace quorate {
@@ -20,6 +21,15 @@ namespace quorate {
 
 /// The response to a rejected body.
 [[nodiscard]] http_answer body_error_answer(const append_fault& fault);
+
+/// Returns the error if the object has a field that is not `known`.
+[[nodiscard]] std::optional<http_answer> refuse_unknown_fields(const nlohmann::json& object,
+                                                               std::initializer_list<std::string_view> known);
+
+[[nodiscard]] bool is_integer_between(const nlohmann::json& value, std::uint64_t low, std::uint64_t high);
+
+/// Sets the field `name`, or else NAME_base64 if the bytes are not UTF-8.
+void set_bytes_field(nlohmann::ordered_json& object, const std::string& name, const std::string& bytes);
 
 /// An object of options: whole numbers and texts, as texts.
 [[nodiscard]] std::optional<append_fault> read_json_options(const nlohmann::json& given,

@@ -93,14 +93,14 @@ openapi_json message_schemas::of_response(const message_handler& handler) {
   return of_stored(name).value_or(openapi_json::object());
 }
 
-std::optional<openapi_json> message_schemas::of_stored(const std::string& type_name) {
+std::optional<openapi_json> message_schemas::of_stored(const std::string& type_name, schema_use use) {
   if (type_name.empty())
     return std::nullopt;
   if (const auto* message = find_protobuf_type(type_name))
-    return protobuf_schema(*message, schema_use::output, components_);
+    return protobuf_schema(*message, use, components_);
   std::vector<openapi_json> schemas;
   for (const auto& type : detail::stored_types_named(type_name))
-    schemas.push_back(of_part(explore(type, type_name), "", schema_use::output));
+    schemas.push_back(of_part(explore(type, type_name), "", use));
   if (schemas.empty())
     return std::nullopt;
   return any_of_schemas(schemas);

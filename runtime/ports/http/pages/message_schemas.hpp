@@ -20,8 +20,10 @@ public:
   [[nodiscard]] openapi_json of_message(const message_handler& handler);
   /// \pre is_json_callable(handler)
   [[nodiscard]] openapi_json of_response(const message_handler& handler);
-  /// Of an event, a run's input or result, or the response to a signal. Returns nothing if the type has no JSON form.
-  [[nodiscard]] std::optional<openapi_json> of_stored(const std::string& type_name);
+  /// Of an event, a task or its result, a run's input or result, or the response to a signal.
+  /// Returns nothing if the type has no JSON form.
+  [[nodiscard]] std::optional<openapi_json> of_stored(const std::string& type_name,
+                                                      schema_use use = schema_use::output);
 
 private:
   struct explored_type {

@@ -55,6 +55,7 @@ void add_keyspace_operations(openapi_json& paths) {
   constexpr auto methods = std::to_array<std::pair<http_method, const char*>>({{http_method::get, "get"},
                                                                                {http_method::put, "put"},
                                                                                {http_method::post, "post"},
+                                                                               {http_method::patch, "patch"},
                                                                                {http_method::del, "delete"}});
   const auto has = [&](const std::string& path, const char* method) {
     return paths.contains(path) && paths[path].contains(method);

@@ -90,6 +90,13 @@ constexpr std::array<std::string_view, 5> retry_run_parameters{"key", "resend", 
                                                                "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 3> erase_run_parameters{"key", "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 3> task_parameters{"task", "timeout_ms", "wait"};
+constexpr std::array<std::string_view, 5> task_wait_parameters{"type", "queue", "worker", "timeout_ms",
+                                                               "wait"};
+constexpr std::array<std::string_view, 5> queue_list_parameters{"from", "limit", "consistency", "timeout_ms",
+                                                                "wait"};
+constexpr std::array<std::string_view, 7> queue_parameters{"queue",       "task",       "from", "limit",
+                                                           "consistency", "timeout_ms", "wait"};
+constexpr std::array<std::string_view, 4> queue_change_parameters{"queue", "group", "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 6> entity_list_parameters{"prefix",      "from",       "limit",
                                                                  "consistency", "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 6> entity_parameters{"key",         "from",       "limit",
@@ -358,6 +365,11 @@ constexpr auto table = std::to_array<http_page>({
     actor_admin_page(post, "/workflows/{name}/erase", erase_run_parameters, post_run_erase),
     {{get}, "/workflows/{name}/tasks", read, task_parameters, get_task, bytes_answer},
     {{post}, "/workflows/{name}/tasks", write, access_parameters, post_task_outcome, bytes_answer},
+    {{post}, "/workflows/{name}/claim", write, access_parameters, post_claim, bytes_answer},
+    {{get}, "/workflows/{name}/wait", read, task_wait_parameters, wait_for_tasks, bytes_answer},
+    {{get}, "/workflows/{name}/queues", read, queue_list_parameters, get_queues, bytes_answer},
+    {{get}, "/workflows/{name}/queue", read, queue_parameters, get_queue, bytes_answer},
+    actor_admin_page(http_method::patch, "/workflows/{name}/queue", queue_change_parameters, patch_queue),
     {{get},
      "/access",
      read,

@@ -154,6 +154,11 @@ handler post_run_terminate;
 handler post_run_erase;
 handler get_task;
 handler post_task_outcome;
+handler post_claim;
+handler wait_for_tasks;
+handler get_queues;
+handler get_queue;
+handler patch_queue;
 /// Whether a page for observers may show this user the keys and failure texts of handlers.
 [[nodiscard]] bool may_see_handler_text(const page_request& asked, const edge_backend& node);
 handler get_pools;

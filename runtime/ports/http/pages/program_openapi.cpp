@@ -7,6 +7,7 @@
 #include "runtime/framework/workflows/workflow_definition.hpp"
 #include "runtime/ports/http/pages/actor_messages.hpp"
 #include "runtime/ports/http/pages/message_schemas.hpp"
+#include "runtime/ports/http/pages/queue_calls.hpp"
 
 #include <algorithm>
 #include <locale>
@@ -139,6 +140,43 @@ private:
                 .method = "get",
                 .summary = "Show a run of " + actor.name + " and its steps.",
                 .response = with_stored(run, "result", flow.result_type, false)});
+    if (task_types().empty())
+      return;
+    auto grant = built_in("Grant");
+    add_property(grant, "tasks", array_schema(any_task()), true);
+    add(actor, {.route = "/workflows/{name}/claim",
+                .method = "post",
+                .summary = "Take tasks of " + actor.name + " from a queue, and renew the worker's claims.",
+                .response = std::move(grant)});
+  }
+
+  /// A program registers its task types, but not which workflow performs them.
+  openapi_json any_task() {
+    return components_.refer("task", "quorate.Task", schema_use::output, [&] {
+      openapi_json schema;
+      schema["description"] = "A claimed task of this program.";
+      for (const auto& type : task_types()) {
+        auto task = built_in("ClaimedTask");
+        add_property(task, "type", enum_schema({type}), true);
+        if (const auto results = result_schemas(type); !results.empty())
+          task["x-result"] = any_of_schemas(results);
+        schema["oneOf"].push_back(with_stored(std::move(task), "body", type, true));
+      }
+      return schema;
+    });
+  }
+
+  /// A program may perform one type of task with several types of result.
+  std::vector<openapi_json> result_schemas(const std::string& task_type) {
+    std::set<std::string> types;
+    for (const auto& [task_name, result_name] : task_result_names())
+      if (task_name() == task_type)
+        types.insert(result_name());
+    std::vector<openapi_json> found;
+    for (const auto& type : types)
+      if (auto schema = schemas_.of_stored(type, schema_use::input))
+        found.push_back(std::move(*schema));
+    return found;
   }
 
   void add_signal(const replicated_actor& actor, const std::string& name,

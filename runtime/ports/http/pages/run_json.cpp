@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/ports/http/pages/run_json.hpp"
 
+#include "runtime/framework/queues/queue_requests.hpp"
 #include "runtime/framework/replicated/codec/json_codec.hpp"
 #include "runtime/framework/replicated/trace_link.hpp"
 #include "runtime/framework/workflows/step_kinds.hpp"
@@ -98,6 +99,25 @@ void append_run_step(std::string& out, const workflow_wire::Step& step, std::uin
   out += "]}";
 }
 
+/// Continues the object of the report's open step with its queue, and with the tokens of the tasks that should be there.
+void append_queued_tasks(std::string& out, std::string_view workflow, const workflow_wire::Report& report) {
+  const auto& step = report.open();
+  if (report.queued_tasks().empty() || step.types().empty())
+    return;
+  out.pop_back();
+  append_json_string(out += R"(,"queue":)", queue_name(step.types(0), step.queue()));
+  effect_wire::Event event;
+  event.mutable_from()->set_actor(std::string{workflow});
+  event.mutable_from()->set_key(report.key());
+  event.mutable_task()->set_result_type(step.result_type());
+  out += R"(,"queued_tasks":[)";
+  for (const auto* separator = ""; const auto& ticket : report.queued_tasks()) {
+    *event.mutable_task()->mutable_ticket() = ticket;
+    append_json_string(out += std::exchange(separator, ","), task_token(event));
+  }
+  out += "]}";
+}
+
 }  // namespace
 
 void append_stored_value(std::string& out, std::string_view name, const std::string& type,
@@ -115,6 +135,10 @@ std::optional<workflow_wire::Status> run_status_named(std::string_view name) {
 }
 
 void append_run(std::string& out, const workflow_wire::Report& report) {
+  append_listed_run(out, {}, report);
+}
+
+void append_listed_run(std::string& out, std::string_view workflow, const workflow_wire::Report& report) {
   const auto& run = report.run();
   append_bytes_field(out += '{', "key", report.key());
   append_enum_name(out += R"(,"status":)", run_status_names, run.status());
@@ -132,8 +156,10 @@ void append_run(std::string& out, const workflow_wire::Report& report) {
   append_number_if_set(out, "waiting_callers", report.callers());
   if (run.cancel_requested())
     out += R"(,"cancel_requested":true)";
-  if (report.has_open() && !has_ended(run))
+  if (report.has_open() && !has_ended(run)) {
     append_run_step(out += R"(,"waiting":)", report.open(), report.now_ms());
+    append_queued_tasks(out, workflow, report);
+  }
   if (report.has_journal())
     append_stored_value(out, "input", report.input_type(), report.journal().input());
   // Only the report of a single run has these.

@@ -15,6 +15,9 @@ namespace quorate::pages {
 
 namespace {
 
+constexpr std::string_view task_report_fields =
+    R"("result", "failure", "rejection", "heartbeat", "deferred" or "overdue_ms")";
+
 /// Converts the field of a worker's report that is not its token. Returns what is wrong with it.
 std::optional<http_answer> read_task_outcome(const nlohmann::json& report, const std::string& type,
                                              effect_wire::Outcome& outcome) {
@@ -29,9 +32,8 @@ std::optional<http_answer> read_task_outcome(const nlohmann::json& report, const
     return std::nullopt;
   }
   if (report.size() > 1 && !report.contains("result"))
-    return error_answer(
-        http_error::unknown_field,
-        R"(Besides "task", the body may have only "result", "failure", "rejection" or "heartbeat".)");
+    return error_answer(http_error::unknown_field,
+                        R"(Besides "task", the body may have only )" + std::string{task_report_fields} + ".");
   // The work is done, so a result that the run does not need is no reason to repeat it.
   if (type.empty())
     return std::nullopt;
@@ -87,6 +89,30 @@ page_result send_heartbeat(const effect_wire::Event& event, const nlohmann::json
       task_state_answer);
 }
 
+page_result defer_task(const effect_wire::Event& event, const nlohmann::json& deferred,
+                       const edge_backend& node) {
+  if (auto refusal = refuse_below_level(node, run_control_level, "Deferring a task"))
+    return std::move(*refusal);
+  if (deferred != true)
+    return error_answer(http_error::wrong_field, R"(The field "deferred" must be true.)");
+  return workflow_call(deferral_request(event.from().actor(), event.from().key(), event.task().ticket()),
+                       task_state_answer);
+}
+
+page_result report_overdue_task(const effect_wire::Event& event, const nlohmann::json& report,
+                                const edge_backend& node) {
+  if (auto refusal = refuse_below_level(node, task_queues_level, R"(The field "overdue_ms")"))
+    return std::move(*refusal);
+  if (!is_integer_between(report["overdue_ms"], 1, INT64_MAX))
+    return error_answer(http_error::wrong_field, R"(The field "overdue_ms" must be an integer from 1 on.)");
+  if (report.contains("counts") && !report["counts"].is_boolean())
+    return error_answer(http_error::wrong_field, R"(The field "counts" must be true or false.)");
+  return workflow_call(overdue_request(event.from().actor(), event.from().key(), event.task().ticket(),
+                                       report["overdue_ms"].get<std::uint64_t>(),
+                                       report.value("counts", false)),
+                       task_state_answer);
+}
+
 }  // namespace
 
 page_result get_task(const page_request& asked, const edge_backend& node) {
@@ -107,16 +133,21 @@ page_result post_task_outcome(const page_request& asked, const edge_backend& nod
   const auto report = parse_json_body(asked.body);
   if (report.is_discarded())
     return body_error_answer(json_fault_of(asked.body));
-  if (!report.contains("task") || !report["task"].is_string() || report.size() > 2)
-    return error_answer(
-        http_error::wrong_field,
-        R"(The body must have the event's "task", and at most one of "result", "failure", "rejection" and "heartbeat".)");
+  const auto fields_max = report.contains("overdue_ms") && report.contains("counts") ? 3U : 2U;
+  if (!report.contains("task") || !report["task"].is_string() || report.size() > fields_max)
+    return error_answer(http_error::wrong_field,
+                        R"(The body must have the token "task", and at most one of )" +
+                            std::string{task_report_fields} + ".");
   const auto event = parse_task_token(asked.name, report["task"].get<std::string>());
   if (!event)
     return error_answer(http_error::wrong_field,
                         R"(The field "task" must be that of an event of )" + in_quotes(asked.name) + ".");
   if (report.contains("heartbeat"))
     return send_heartbeat(*event, report["heartbeat"], node);
+  if (report.contains("deferred"))
+    return defer_task(*event, report["deferred"], node);
+  if (report.contains("overdue_ms"))
+    return report_overdue_task(*event, report, node);
   effect_wire::Answer answer;
   *answer.mutable_ticket() = event->task().ticket();
   if (auto wrong = read_task_outcome(report, event->task().result_type(), *answer.mutable_outcome()))

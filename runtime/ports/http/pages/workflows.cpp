@@ -167,14 +167,15 @@ std::optional<std::string> read_run_filter(const http_query& query, workflow_wir
   return std::nullopt;
 }
 
-http_answer run_page_answer(bool is_from_all_shards, std::uint32_t limit, std::string_view body) {
+http_answer run_page_answer(const std::string& workflow, bool is_from_all_shards, std::uint32_t limit,
+                            std::string_view body) {
   const auto pages = is_from_all_shards ? split_responses(body) : std::vector{body};
   const auto listing = pages ? merge_listings(*pages, limit) : std::nullopt;
   if (!listing)
     return unreadable_answer();
   std::string page = R"({"runs":[)";
   for (const auto* separator = ""; const auto& report : listing->runs())
-    append_run(page += std::exchange(separator, ","), report);
+    append_listed_run(page += std::exchange(separator, ","), workflow, report);
   page += R"(],"next":)";
   return {.body =
               page + (listing->has_next() ? '"' + encoding::to_hex(listing->next()) + '"' : "null") + '}'};
@@ -247,8 +248,9 @@ page_result get_runs(const page_request& asked, const edge_backend& node) {
   add_readable_ranges(list, asked, node);
   list.set_with_steps(may_read_all_keys(asked, node));
   const auto is_for_all_shards = !asked.keyspace.empty() && asked.query.find("shard") == nullptr;
-  auto call = workflow_call(workflow_request(asked.name, workflow_messages::list, {}, list),
-                            std::bind_front(run_page_answer, is_for_all_shards, list.limit()));
+  auto call = workflow_call(
+      workflow_request(asked.name, workflow_messages::list, {}, list),
+      std::bind_front(run_page_answer, std::string{asked.name}, is_for_all_shards, list.limit()));
   if (auto wrong = read_consistency(asked.query, call.request.kind))
     return std::move(*wrong);
   return call;
