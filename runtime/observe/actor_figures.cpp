@@ -29,6 +29,21 @@ nlohmann::ordered_json workflow_status_json(const actor_figures::workflow& workf
   return {{"name", workflow.name}, {"stopped_runs", workflow.stopped_runs}, {"tasks", std::move(tasks)}};
 }
 
+nlohmann::ordered_json queue_status_json(const actor_figures::queue& queue) {
+  auto types = nlohmann::ordered_json::array();
+  for (const auto& one : queue.types)
+    types.push_back({{"name", one.name}, {"waiting", one.waiting}, {"workers", one.workers}});
+  return {{"workflow", queue.workflow},
+          {"name", queue.name},
+          {"waiting", queue.waiting},
+          {"running", queue.running},
+          {"oldest_ms", queue.oldest.count()},
+          {"workers", queue.workers},
+          {"full", queue.is_full},
+          {"paused", queue.is_paused()},
+          {"types", std::move(types)}};
+}
+
 nlohmann::ordered_json group_status_json(const actor_figures::group& group) {
   auto messages = nlohmann::ordered_json::array();
   for (const auto& one : group.oldest_messages)
@@ -46,6 +61,9 @@ nlohmann::ordered_json group_status_json(const actor_figures::group& group) {
   auto workflows = nlohmann::ordered_json::array();
   for (const auto& one : group.workflows)
     workflows.push_back(workflow_status_json(one));
+  auto queues = nlohmann::ordered_json::array();
+  for (const auto& one : group.queues)
+    queues.push_back(queue_status_json(one));
   return {{"keyspace", group.keyspace},
           {"shard", group.shard},
           {"timers", group.timers},
@@ -62,7 +80,9 @@ nlohmann::ordered_json group_status_json(const actor_figures::group& group) {
           {"unbound", group.unbound},
           {"without_rule", group.without_rule},
           {"isolated", group.isolated},
-          {"workflows", std::move(workflows)}};
+          {"workflows", std::move(workflows)},
+          {"queues", std::move(queues)},
+          {"more_queues", group.has_more_queues}};
 }
 
 }  // namespace
@@ -79,6 +99,9 @@ std::string actor_status_page(const actor_figures& figures) {
                                        {"missing", fault.is_missing},
                                        {"message", fault.message},
                                        {"remedy", fault.remedy}});
+  for (const auto& worker : figures.outdated_workers)
+    page["outdated_workers"].push_back(
+        {{"workflow", worker.workflow}, {"consumer", worker.consumer}, {"silent_ms", worker.silent.count()}});
   return page.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }
 

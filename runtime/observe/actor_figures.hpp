@@ -58,7 +58,8 @@ struct actor_figures {
     bool blocks_publishing = false;
     std::vector<std::string> types = {};  ///< of the events or tasks that it takes
   };
-  /// The tasks of one type whose first attempt has had no result and no heartbeat.
+  /// The waiting tasks of one type that has no worker. Below the feature level of task queues: those whose first attempt
+  /// has had no result and no heartbeat.
   struct waiting_tasks {
     std::string type;
     std::uint64_t overdue = 0;
@@ -68,6 +69,41 @@ struct actor_figures {
     std::string name;
     std::uint64_t stopped_runs = 0;
     std::vector<waiting_tasks> tasks = {};
+  };
+  struct queue_limits {
+    std::optional<std::uint32_t> concurrency = {};
+    std::optional<double> rate_per_second = {};
+  };
+  struct queue {
+    struct type {
+      std::string name;
+      std::uint64_t waiting = 0;
+      std::uint32_t workers = 0;
+    };
+
+    std::string workflow;
+    std::string name;
+    bool is_of_task_type = false;  ///< it is named after one, so the program has only a few such queues
+    std::uint64_t waiting = 0;
+    std::uint64_t running = 0;
+    age oldest = {};  ///< of the waiting tasks
+    std::uint32_t workers = 0;
+    bool is_full = false;
+    queue_limits limits = {};
+    queue_limits group_limits = {};
+    std::uint64_t waiting_max = 0;
+    std::vector<type> types = {};
+
+    [[nodiscard]] bool is_paused() const { return limits.concurrency == 0U; }
+  };
+  /// A consumer whose worker reads tasks only as events, and so would get none from a queue.
+  struct outdated_worker {
+    /// After this time without a lease, it counts as gone.
+    static constexpr age silence_max = std::chrono::seconds{20};
+
+    std::string workflow;
+    std::string consumer;
+    age silent = {};  ///< since it has last held a lease
   };
   struct group {
     std::string keyspace;  ///< empty: group 0
@@ -88,11 +124,14 @@ struct actor_figures {
     bool isolated = false;                       ///< it is a restored copy that has not been connected
     std::vector<std::string> unbound = {};  ///< actors without a keyspace that get messages from one with one
     std::vector<workflow> workflows = {};   ///< only those with stopped runs or waiting tasks
+    std::vector<queue> queues = {};
+    bool has_more_queues = false;  ///< than the survey reads
   };
 
   std::vector<actor> actors;
   std::vector<group> groups;  ///< only those that have used an effect or hold misplaced rows
   std::vector<keyspace_fault> keyspace_faults = {};
+  std::vector<outdated_worker> outdated_workers = {};  ///< only below the feature level of task queues
 };
 
 /// Returns the JSON object of GET /actors/status.

@@ -370,11 +370,51 @@ void put_actor_calls(page_writer& out, const std::vector<actor_figures::actor>& 
       out.put("actor_call_seconds_total", seconds(message.time), {actor.name, label_text(message.name)});
 }
 
-void put_actor_backlog(page_writer& out, const actor_figures& figures) {
-  std::map<std::string_view, std::map<page_writer::values, double>> gauges;
-  const auto raise = [](double& gauge, actor_figures::age age) {
-    gauge = std::max(gauge, std::chrono::duration<double>(age).count());
+/// By name and labels.
+using gauge_table = std::map<std::string_view, std::map<page_writer::values, double>>;
+
+void raise_to_age(double& gauge, actor_figures::age age) {
+  gauge = std::max(gauge, std::chrono::duration<double>(age).count());
+}
+
+void add_queue_limit_gauges(gauge_table& gauges, page_writer::values labels,
+                            const actor_figures::queue& queue) {
+  labels.emplace_back();
+  const auto add = [&](const char* limit, std::optional<double> value) {
+    labels.back() = limit;
+    if (value)
+      gauges["queue_limit"][labels] = *value;
   };
+  add("concurrency", queue.limits.concurrency);
+  add("rate", queue.limits.rate_per_second);
+  add("group_concurrency", queue.group_limits.concurrency);
+  add("group_rate", queue.group_limits.rate_per_second);
+  add("waiting_max", static_cast<double>(queue.waiting_max));
+}
+
+/// A program can make any number of queues. Those of task types always have their own series, and the others up to a limit.
+void add_queue_gauges(gauge_table& gauges, const actor_figures& figures) {
+  constexpr std::size_t named_queues_max = 100;  // for each workflow
+  std::map<std::string_view, std::size_t> named;
+  for (const auto& group : figures.groups)
+    for (const auto& queue : group.queues) {
+      const auto has_series = queue.is_of_task_type || ++named[queue.workflow] <= named_queues_max;
+      const page_writer::values labels{group.keyspace, queue.workflow,
+                                       has_series ? label_text(queue.name) : ""};
+      gauges["queue_waiting_tasks"][labels] += static_cast<double>(queue.waiting);
+      gauges["queue_running_tasks"][labels] += static_cast<double>(queue.running);
+      gauges["queue_workers"][labels] += queue.workers;
+      raise_to_age(gauges["queue_oldest_task_seconds"][labels], queue.oldest);
+      auto& full = gauges["queue_full"][labels];
+      full = queue.is_full ? 1 : full;
+      if (has_series)
+        add_queue_limit_gauges(gauges, labels, queue);
+    }
+}
+
+void put_actor_backlog(page_writer& out, const actor_figures& figures) {
+  gauge_table gauges;
+  add_queue_gauges(gauges, figures);
   for (const auto& actor : figures.actors) {
     gauges["actor_message_age_seconds"][{actor.name}] = 0;
     if (actor.is_workflow)
@@ -385,18 +425,19 @@ void put_actor_backlog(page_writer& out, const actor_figures& figures) {
     gauges["actor_timers"][keyspace] += static_cast<double>(group.timers);
     gauges["actor_messages"][keyspace] += static_cast<double>(group.messages);
     gauges["actor_dead_letters"][keyspace] += static_cast<double>(group.dead_letters);
-    raise(gauges["actor_timer_overdue_seconds"][keyspace], group.timer_overdue);
-    raise(gauges["actor_time_ahead_seconds"][keyspace], group.time_ahead);
+    raise_to_age(gauges["actor_timer_overdue_seconds"][keyspace], group.timer_overdue);
+    raise_to_age(gauges["actor_time_ahead_seconds"][keyspace], group.time_ahead);
     for (const auto& message : group.oldest_messages)
-      raise(gauges["actor_message_age_seconds"][{message.actor}], message.waited);
+      raise_to_age(gauges["actor_message_age_seconds"][{message.actor}], message.waited);
     for (const auto& consumer : group.consumers)
-      raise(gauges["actor_consumer_lag_seconds"][{consumer.actor, label_text(consumer.name)}], consumer.lag);
+      raise_to_age(gauges["actor_consumer_lag_seconds"][{consumer.actor, label_text(consumer.name)}],
+                   consumer.lag);
     for (const auto& workflow : group.workflows) {
       gauges["workflow_stopped_runs"][{workflow.name}] += static_cast<double>(workflow.stopped_runs);
       for (const auto& tasks : workflow.tasks) {
         const page_writer::values labels{workflow.name, label_text(tasks.type)};
         gauges["workflow_overdue_tasks"][labels] += static_cast<double>(tasks.overdue);
-        raise(gauges["workflow_task_wait_seconds"][labels], tasks.longest_wait);
+        raise_to_age(gauges["workflow_task_wait_seconds"][labels], tasks.longest_wait);
       }
     }
   }

@@ -4,6 +4,7 @@
 #include "actors/storage_failure.hpp"
 #include "runtime/framework/effects/effect_admin.hpp"
 #include "runtime/framework/effects/event_table.hpp"
+#include "runtime/framework/effects/workflow_requests.hpp"
 #include "runtime/framework/host/actor_placement.hpp"
 #include "runtime/framework/host/actor_split.hpp"
 #include "runtime/framework/replicated/actor_features.hpp"
@@ -11,6 +12,7 @@
 #include "runtime/machines/services.hpp"
 #include "runtime/observe/console_feed.hpp"
 #include "runtime/recovery/disk_shard_stores.hpp"
+#include "runtime/server/queue_survey.hpp"
 #include "runtime/state/machine_view.hpp"
 #include "runtime/transport/accounts.hpp"
 
@@ -81,7 +83,8 @@ void add_placement(actor_figures::group& group, const replicated_actor& actor, c
 }
 
 /// Returns nothing if there is nothing to report.
-std::optional<actor_figures::group> survey_group(actor_figures::group group, const rocks_store& state,
+std::optional<actor_figures::group> survey_group(actor_figures::group group, std::uint32_t shards,
+                                                 const rocks_store& state,
                                                  std::span<const replicated_actor> actors) {
   const auto rows = actor_rows_in(state);
   const auto head = read_effects_head(*rows);
@@ -107,17 +110,31 @@ std::optional<actor_figures::group> survey_group(actor_figures::group group, con
   if (head.inbox_first() < head.inbox_next())
     add_oldest_messages(group, *rows, true, now_ms);
   add_consumers(group, *rows, head, now_ms);
+  for (const auto& actor : actors)
+    if (actor.workflow != nullptr)
+      add_queues(group, shards, *rows, actor.name, now_ms);
   return group;
 }
 
-void add_workflows(actor_figures::group& group, const run_census& census) {
-  for (const auto& [name, counts] : census.result()) {
+void add_workflows(actor_figures::group& group, const run_census& census, bool has_queues) {
+  for (auto& [name, counts] : census.result()) {
+    if (has_queues)
+      counts.tasks_by_type.clear();
     if (counts.stopped == 0 && counts.tasks_by_type.empty())
       continue;
     group.workflows.push_back({name, counts.stopped});
     for (const auto& [type, tasks] : counts.tasks_by_type)
       group.workflows.back().tasks.push_back({type, tasks.overdue, tasks.longest_wait});
   }
+  add_tasks_without_workers(group);
+}
+
+void add_outdated_workers(actor_figures& figures, const outdated_workers& workers) {
+  const auto now_ms = static_cast<std::uint64_t>(console_time());
+  for (const auto& [names, seen_ms] : workers.seen())
+    if (const auto silent = age_between(seen_ms, now_ms);
+        silent < actor_figures::outdated_worker::silence_max)
+      figures.outdated_workers.push_back({names.first, names.second, silent});
 }
 
 actor_figures::actor read_meter(const replicated_actor& actor, const actor_meter& meter) {
@@ -178,7 +195,7 @@ void actor_survey::read_groups(const std::vector<held_group>& held) const {
   auto before = std::exchange(groups_, {});
   for (const auto& one : held) {
     try {
-      if (auto group = survey_group({one.keyspace, one.shard}, *one.state, actors_of(machine_))) {
+      if (auto group = survey_group({one.keyspace, one.shard}, one.shards, *one.state, actors_of(machine_))) {
         auto& census = before[one.id].census;
         census.begin();
         groups_[one.id] = {std::move(*group), std::move(census)};
@@ -208,7 +225,8 @@ void actor_survey::count_runs(std::vector<held_group> held) const {
       if (census.is_counting() && census_budget_ > 0) {
         const auto rows = actor_rows_in(*one.state);
         const auto now_ms = static_cast<std::uint64_t>(console_time());
-        census.advance({actors_of(machine_), *rows, one.shard, one.shards, now_ms}, census_budget_);
+        census.advance({actors_of(machine_), *rows, one.shard, one.shards, now_ms, !has_queues_},
+                       census_budget_);
         if (census_budget_ <= 0)
           last_counted_ = one.id;
       }
@@ -225,7 +243,7 @@ void actor_survey::count_more_runs(const shard_board::contents& shards) const {
   count_runs(held_groups(shards));
 }
 
-actor_figures actor_survey::figures(const shard_board::contents& shards) const {
+actor_figures actor_survey::figures(const shard_board::contents& shards, std::uint32_t level) const {
   // Keeps the cost of polling independent of the number of shards.
   constexpr duration kept_per_shard = std::chrono::milliseconds{10};
   actor_figures figures;
@@ -235,7 +253,10 @@ actor_figures actor_survey::figures(const shard_board::contents& shards) const {
   const auto& meters = meters_of(machine_)->of;
   for (std::size_t i = 0; i < actors.size(); ++i)
     figures.actors.push_back(read_meter(actors[i], meters[i]));
+  if (level < task_queues_level)
+    add_outdated_workers(figures, meters_of(machine_)->outdated);
   const std::lock_guard lock{mutex_};
+  has_queues_ = level >= task_queues_level;
   if (const auto now = std::chrono::steady_clock::now(); now >= groups_expire_) {
     auto held = held_groups(shards);
     read_groups(held);
@@ -243,7 +264,7 @@ actor_figures actor_survey::figures(const shard_board::contents& shards) const {
     groups_expire_ = now + kept_per_shard * std::ssize(shards.replicas);
   }
   for (const auto& [id, group] : groups_)
-    add_workflows(figures.groups.emplace_back(group.backlog), group.census);
+    add_workflows(figures.groups.emplace_back(group.backlog), group.census, has_queues_);
   return figures;
 }
 

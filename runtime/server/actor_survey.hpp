@@ -20,8 +20,8 @@ public:
   actor_survey(const state_machine& machine, const node_storage& storage);
 
   /// With many shards, the groups' figures may be a few seconds old. With many runs that are stopped or wait for a task,
-  /// it only begins to count them, and returns what is known.
-  [[nodiscard]] actor_figures figures(const shard_board::contents& shards) const;
+  /// it only begins to count them, and returns what is known. `level` is the cluster's feature level.
+  [[nodiscard]] actor_figures figures(const shard_board::contents& shards, std::uint32_t level) const;
   /// Whether such a count is unfinished. It does not wait for the disk.
   [[nodiscard]] bool is_counting_runs() const { return is_counting_runs_; }
   /// Continues that count. Call it about once a second.
@@ -45,6 +45,7 @@ private:
   mutable std::atomic<bool> is_counting_runs_ = false;
   mutable std::mutex mutex_;  ///< guards the rest
   mutable std::map<group_id, surveyed_group> groups_;
+  mutable bool has_queues_ = false;  ///< tasks are then counted in their queues, and not in their runs
   mutable std::chrono::steady_clock::time_point groups_expire_;
   mutable std::int64_t census_budget_ = 0;  ///< of all groups, until `census_budget_expires_`
   mutable std::chrono::steady_clock::time_point census_budget_expires_;

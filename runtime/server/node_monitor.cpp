@@ -4,6 +4,7 @@
 #include "actors/hash.hpp"
 #include "actors/members.hpp"
 #include "runtime/base/version/version.hpp"
+#include "runtime/framework/replicated/event_types.hpp"
 #include "runtime/machines/actor_machine.hpp"
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/members/lineage.hpp"
@@ -401,7 +402,30 @@ std::vector<keyspace_fault> node_monitor::faults_of_keyspaces() const {
 std::optional<actor_figures> node_monitor::figures_of_actors(const shard_board::contents& shards) const {
   if (actors_of(*machine_).empty())
     return actor_figures{};
-  return disk_.read([this, shards] { return actors_.figures(shards); });
+  const auto record = parts_.host->figures().replica.epoch;
+  const auto level = record ? record->level() : 0U;
+  return disk_.read([this, shards, level] { return actors_.figures(shards, level); });
+}
+
+outdated_workers::sightings node_monitor::outdated_worker_sightings() const {
+  const auto* meters = meters_of(*machine_);
+  return meters != nullptr ? meters->outdated.seen() : outdated_workers::sightings{};
+}
+
+bool node_monitor::may_have_task_consumers() const {
+  if (flow_type_names<true>().empty())
+    return false;
+  const auto shards = parts_.host->shard_figures();
+  if (!shards.view ||
+      std::ranges::any_of(shards.replicas, [](const auto& one) { return !one.second.replica.epoch; }))
+    return true;
+  const auto figures = figures_of_actors(shards);
+  const auto takes_tasks = [](const actor_figures::consumer& consumer) {
+    return std::ranges::any_of(consumer.types, is_only_task_type);
+  };
+  return !figures || std::ranges::any_of(figures->groups, [&](const actor_figures::group& group) {
+    return std::ranges::any_of(group.consumers, takes_tasks);
+  });
 }
 
 std::string node_monitor::actor_status() const {

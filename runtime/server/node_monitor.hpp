@@ -3,6 +3,7 @@
 #pragma once
 
 #include "runtime/base/tls/tls_watch.hpp"
+#include "runtime/framework/host/actor_meter.hpp"
 #include "runtime/node/shell/node_host.hpp"
 #include "runtime/observe/audit_log.hpp"
 #include "runtime/observe/cluster_page.hpp"
@@ -85,6 +86,10 @@ public:
   void set_scale_down_blocked(const std::string& reason);
   /// `own_wait_s` goes to the other nodes, and `outlook` into GET /cluster. Thread-safe.
   void set_level_outlook(std::optional<std::uint32_t> own_wait_s, level_schedule::outlook outlook);
+  /// Thread-safe.
+  [[nodiscard]] outdated_workers::sightings outdated_worker_sightings() const;
+  /// Whether a group on this node has a consumer of tasks. True while a replica starts or the disk hangs. Thread-safe.
+  [[nodiscard]] bool may_have_task_consumers() const;
 
   [[nodiscard]] console_board& timeline() { return *console_; }
   [[nodiscard]] const std::shared_ptr<transport_accounts>& accounts() const { return accounts_; }

@@ -6,6 +6,7 @@ import json
 NODES = 'job="quorate",cluster="$cluster",instance=~"$instance"'
 WRITES = 'page=~"(POST|PUT|DELETE) (/keyspaces/[^/]+)?/(append_log|log|command|txn|kv|leases).*"'
 FAILED = 'code=~"5..|429"'
+QUEUE = "{{workflow}} {{queue}} {{keyspace}}"
 
 
 def now(name):
@@ -20,6 +21,11 @@ def rate(name, by="instance", only=""):
 def quantile(q, name, by="instance", only=""):
     """Of a histogram. Its buckets double, so 1 (the longest) is at most twice too long."""
     return f"histogram_quantile({q}, {rate(name + '_bucket', by + ', le', only)})"
+
+
+def of_queues(name, only=""):
+    """Each replica of a queue's shard reports it."""
+    return f"max by (keyspace, workflow, queue) ({name}{{{NODES}{only and ',' + only}}})"
 
 
 def taken_over():
@@ -100,6 +106,13 @@ PANELS = [
     ("Keyspace writes per batch", "none", {
         f"{rate('quorate_shard_commands_total', 'keyspace')} / ({rate('quorate_shard_batches_total', 'keyspace')} > 0)":
             "{{keyspace}}"}),
+
+    ("Waiting tasks", "none", {of_queues("quorate_queue_waiting_tasks"): QUEUE}),
+    ("Running tasks", "none", {
+        of_queues("quorate_queue_running_tasks"): QUEUE,
+        of_queues("quorate_queue_limit", 'limit="concurrency"'): "limit " + QUEUE}),
+    ("Oldest waiting task", "s", {of_queues("quorate_queue_oldest_task_seconds"): QUEUE}),
+    ("Task workers", "none", {of_queues("quorate_queue_workers"): QUEUE}),
 ]
 # Shown as numbers; the others as curves.
 NUMBERS = ["Nodes that reach a majority", "Certificates expire in"]

@@ -290,8 +290,16 @@ groups:
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: "A task {{ $labels.task }} of the workflow {{ $labels.workflow }} has waited for {{ $value | humanizeDuration }}."
+      summary: "A task {{ $labels.task }} of the workflow {{ $labels.workflow }} has waited for {{ $value | humanizeDuration }}, and has no worker."
       runbook: docs/operations/monitoring.md#quoratetasksoverdue
+  - alert: QuorateQueueFull
+    # A queue that its workers serve is full only between their claims.
+    expr: max by (cluster, keyspace, workflow, queue) (max_over_time(quorate_queue_full[2m])) > 0
+    for: 3m
+    labels: {severity: critical}
+    annotations:
+      summary: "The queue{{ with $labels.queue }} {{ . }}{{ end }} of the workflow {{ $labels.workflow }} is full, so clients cannot start runs."
+      runbook: docs/operations/monitoring.md#quoratequeuefull
   - alert: QuorateHandlerThrows
     expr: max by (cluster, actor, message) (increase(quorate_actor_calls_total{outcome="exception"}[10m])) > 0
     labels: {severity: warning}

@@ -355,7 +355,7 @@ tests:
     alertname: QuorateTasksOverdue
     exp_alerts:
     - exp_labels: {severity: warning, cluster: demo, workflow: checkout, task: Ship}
-      exp_annotations: {summary: "A task Ship of the workflow checkout has waited for 10m 0s.", runbook: docs/operations/monitoring.md#quoratetasksoverdue}
+      exp_annotations: {summary: "A task Ship of the workflow checkout has waited for 10m 0s, and has no worker.", runbook: docs/operations/monitoring.md#quoratetasksoverdue}
   - eval_time: 20m
     alertname: QuorateDeadLetters
     exp_alerts:
@@ -372,6 +372,21 @@ tests:
   - {eval_time: 35m, alertname: QuorateTasksOverdue, exp_alerts: []}
   - {eval_time: 35m, alertname: QuorateDeadLetters, exp_alerts: []}
   - {eval_time: 35m, alertname: QuorateHandlerThrows, exp_alerts: []}
+
+- name: a backlog that is served, and that keeps filling its queue for a while
+  interval: 1m
+  input_series:
+  - {series: 'quorate_queue_oldest_task_seconds{cluster="demo",instance="n1",keyspace="jobs",workflow="job",queue="Render"}', values: '600+60x30'}
+  - {series: 'quorate_queue_full{cluster="demo",instance="n1",keyspace="jobs",workflow="job",queue="Render"}', values: '0 0 1 0x6 1 0 1 0 1 0 1 0x13'}
+  alert_rule_test:
+  - {eval_time: 5m, alertname: QuorateQueueFull, exp_alerts: []}
+  - {eval_time: 16m, alertname: QuorateTasksOverdue, exp_alerts: []}
+  - eval_time: 16m
+    alertname: QuorateQueueFull
+    exp_alerts:
+    - exp_labels: {severity: critical, cluster: demo, keyspace: jobs, workflow: job, queue: Render}
+      exp_annotations: {summary: "The queue Render of the workflow job is full, so clients cannot start runs.", runbook: docs/operations/monitoring.md#quoratequeuefull}
+  - {eval_time: 25m, alertname: QuorateQueueFull, exp_alerts: []}
 
 - name: a rollout that stays unfinished, and a handler that hangs until it is aborted
   interval: 1m

@@ -13,6 +13,7 @@ VALUES = {
     "page": ["POST /append_log", "GET /log"], "code": ["200", "503"],
     "edge": ["http", "client"], "outcome": ["ok", "no_quorum"],
     "protocol": ["mencius"], "balancer": ["adaptive"], "machine": ["services"],
+    "limit": ["concurrency"],
 }
 BUCKETS = [50e-6 * 2**k for k in range(20)]
 BEGUN = time.time()

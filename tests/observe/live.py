@@ -131,12 +131,13 @@ class prometheus:
             time.sleep(0.1)
 
 
-def may_be_empty(query, info, nodes, has_keyspaces):
+def may_be_empty(query, info, nodes, has_keyspaces, has_queues):
     """Nodes have some metrics only where they use what these are about."""
     return (("quorate_mencius_" in query and info.get("protocol") != "mencius")
             or ("quorate_balancer_" in query and info.get("balancer") == "local")
             or ("quorate_kv_" in query and info.get("machine") != "services")
             or ("quorate_shard_" in query and not has_keyspaces)
+            or ("quorate_queue_" in query and not has_queues)
             or ("quorate_tls_" in query and nodes[0].startswith("http://")))
 
 
@@ -178,7 +179,8 @@ def main():
         for title, query in asked:
             if server.values(query):
                 continue
-            if may_be_empty(query, info, nodes, bool(server.values("quorate_shard_replicas"))):
+            if may_be_empty(query, info, nodes, bool(server.values("quorate_shard_replicas")),
+                            bool(server.values('quorate_queue_limit{limit="concurrency"}'))):
                 print(f"no data, as expected of these nodes: {title}")
             else:
                 faults.append(f"no data: {title}: {query}")

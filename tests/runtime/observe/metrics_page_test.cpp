@@ -61,6 +61,12 @@ metric_facts full() {
                                .timers = 2,
                                .consumers = {{"orders", "\xff", actor_figures::age{lag}}},
                                .workflows = {{"checkout", 2, {{"Ship", 3, actor_figures::age{lag}}}}}});
+  f.actors.groups.back().queues.push_back({.workflow = "checkout",
+                                           .name = "Ship",
+                                           .is_of_task_type = true,
+                                           .waiting = 3,
+                                           .limits = {.concurrency = 0},
+                                           .group_limits = {.rate_per_second = 0.5}});
   f.programs.groups.push_back(
       {"", 0, nullptr,
        std::make_shared<program_status>(program_status{std::make_shared<wire::ProgramState>()})});
@@ -136,6 +142,27 @@ TEST_CASE("stopped runs and overdue tasks are summed over shards, and the wait i
                            R"(quorate_workflow_overdue_tasks{workflow="checkout",task="Ship"} 6)",
                            R"(quorate_workflow_task_wait_seconds{workflow="checkout",task="Ship"} 7)"})
     CHECK_MESSAGE(page.find(line) != std::string::npos, line);
+}
+
+TEST_CASE("beyond 100 named queues of a workflow, the rest share a series, except those of task types") {
+  auto facts = full();
+  for (int number = 0; number < 103; ++number)
+    facts.actors.groups.front().queues.push_back(
+        {.workflow = "checkout", .name = std::to_string(number), .waiting = 2, .is_full = number == 101});
+  const auto page = metrics_page(facts);
+  const auto has = [&](const std::string& name, const std::string& queue, const std::string& rest) {
+    return page.contains("quorate_queue_" + name + R"({keyspace="shop",workflow="checkout",queue=")" + queue +
+                         '"' + rest);
+  };
+  CHECK(has("waiting_tasks", "99", "} 2"));
+  CHECK(!has("waiting_tasks", "100", ""));
+  CHECK(has("waiting_tasks", "", "} 6"));
+  CHECK(has("full", "", "} 1"));
+  CHECK(!has("limit", "", ""));
+  CHECK(has("waiting_tasks", "Ship", "} 3"));
+  CHECK(has("limit", "Ship", R"(,limit="concurrency"} 0)"));
+  CHECK(has("limit", "Ship", R"(,limit="group_rate"} 0.5)"));
+  CHECK(!has("limit", "Ship", R"(,limit="rate")"));
 }
 
 TEST_CASE("pool metrics are by pool, and only singletons have leases") {
