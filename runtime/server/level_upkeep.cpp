@@ -3,21 +3,25 @@
 
 #include "actors/bytes.hpp"
 #include "actors/wording.hpp"
+#include "runtime/framework/effects/workflow_requests.hpp"
 #include "runtime/members/epoch_record.hpp"
 #include "runtime/members/founding.hpp"
 
 #include <caf/config_value.hpp>
 
+#include <algorithm>
 #include <cstdlib>
 
 namespace quorate {
 
 namespace {
 
-/// A key among the bootstrap rows. Its value is a level (4 bytes) and a time in milliseconds since 1970 (8), little-endian.
+/// A key among the bootstrap rows. Its value is a level (4 bytes) and two times in milliseconds since 1970 (8 each), little-endian.
 constexpr std::string_view level_supported_key = "lv";
 constexpr duration level_poll_interval = std::chrono::seconds{1};
 constexpr duration level_report_lifetime = std::chrono::seconds{10};
+constexpr duration worker_silence_max = actor_figures::outdated_worker::silence_max;
+constexpr std::uint64_t sighting_save_interval_ms = 60'000;
 
 }  // namespace
 
@@ -45,7 +49,47 @@ level_upkeep::level_upkeep(parts node, const journal& saved, std::shared_ptr<job
   byte_reader in{row};
   supported_ = in.little<std::uint32_t>();
   since_ms_ = in.little<std::uint64_t>();
+  outdated_ms_ = saved_outdated_ms_ = in.little<std::uint64_t>();
   job_.emplace(std::move(thread), level_poll_interval, [this](const std::stop_token&) { return advance(); });
+}
+
+void level_upkeep::save_times() {
+  std::string row;
+  put_little(row, supported_, since_ms_, outdated_ms_);
+  node_.host.save({{key_prefix_of(lasting_role(founding::kind)) + std::string{level_supported_key}, row,
+                    std::nullopt, false}},
+                  true);
+  saved_outdated_ms_ = outdated_ms_;
+}
+
+std::string level_upkeep::watch_outdated_workers() {
+  const auto now_ms = node_.now_ms();
+  auto before = std::exchange(sightings_, node_.monitor.outdated_worker_sightings());
+  // A group's time can be ahead of this clock, and this clock can be set back.
+  outdated_ms_ = std::min(outdated_ms_, now_ms);
+  for (const auto& [names, seen_ms] : sightings_)
+    if (before[names] != seen_ms)
+      outdated_ms_ = std::max(outdated_ms_, std::min(seen_ms, now_ms));
+  if (outdated_ms_ >= saved_outdated_ms_ + sighting_save_interval_ms)
+    save_times();
+  if (sightings_.empty() || std::chrono::milliseconds{now_ms - outdated_ms_} >= worker_silence_max)
+    return {};
+  const auto& [workflow, consumer] =
+      std::ranges::max_element(sightings_, {}, &outdated_workers::sightings::value_type::second)->first;
+  return "a worker of the consumer " + quorate::quoted(consumer) + " of the workflow " + workflow +
+         " cannot use task queues";
+}
+
+duration level_upkeep::wait_for_workers(std::uint64_t now_ms) const {
+  duration wait{0};
+  if (outdated_ms_ != 0)
+    wait = std::max(*node_.delay, worker_silence_max) -
+           std::chrono::milliseconds{now_ms - std::min(now_ms, outdated_ms_)};
+  // After a restart or an outage, the workers have yet to show what they are.
+  const duration served = std::chrono::steady_clock::now() - *serves_since_;
+  if (served < worker_silence_max && node_.monitor.may_have_task_consumers())
+    wait = std::max(wait, worker_silence_max - served);
+  return wait;
 }
 
 std::uint32_t level_upkeep::own_wait_s(std::uint32_t present, std::uint32_t next) {
@@ -53,11 +97,7 @@ std::uint32_t level_upkeep::own_wait_s(std::uint32_t present, std::uint32_t next
   if (const auto supported = next > present ? next : 0; supported != supported_ || now_ms < since_ms_) {
     supported_ = supported;
     since_ms_ = now_ms;
-    std::string row;
-    put_little(row, supported_, since_ms_);
-    node_.host.save({{key_prefix_of(lasting_role(founding::kind)) + std::string{level_supported_key}, row,
-                      std::nullopt, false}},
-                    true);
+    save_times();
   }
   if (!node_.delay)
     return level_schedule::held;
@@ -65,8 +105,10 @@ std::uint32_t level_upkeep::own_wait_s(std::uint32_t present, std::uint32_t next
   if (present < level_schedule::rollback_level)
     return 0;
   const duration waited = std::chrono::milliseconds{supported_ != 0 ? now_ms - since_ms_ : 0};
-  return static_cast<std::uint32_t>(
-      std::chrono::ceil<std::chrono::seconds>(std::max(*node_.delay - waited, duration{0})).count());
+  auto wait = std::max(*node_.delay - waited, duration{0});
+  if (present < task_queues_level)
+    wait = std::max(wait, wait_for_workers(now_ms));
+  return static_cast<std::uint32_t>(std::chrono::ceil<std::chrono::seconds>(wait).count());
 }
 
 duration level_upkeep::advance() {
@@ -74,6 +116,7 @@ duration level_upkeep::advance() {
   const auto& record = now.replica.epoch;
   // During a replay, the record is an old one.
   if (!record || now.replica.catching_up || !now.peers.majority) {
+    serves_since_.reset();
     node_.monitor.set_level_outlook(std::nullopt, {});
     return level_poll_interval;
   }
@@ -81,6 +124,9 @@ duration level_upkeep::advance() {
     node_.monitor.set_level_outlook(std::nullopt, {});
     return std::chrono::hours{24};
   }
+  if (!serves_since_)
+    serves_since_ = std::chrono::steady_clock::now();
+  const auto outdated_worker = record->level() + 1 == task_queues_level ? watch_outdated_workers() : "";
   std::map<node_id, std::uint32_t> waits_s;
   for (const auto& [id, peer] : now.peers.peers)
     if (peer.reachable && peer.figures && peer.figures->has_level_wait_s() &&
@@ -88,8 +134,10 @@ duration level_upkeep::advance() {
       waits_s[id] = peer.figures->level_wait_s();
   waits_s[node_.self] = own_wait_s(record->level(), level_schedule::next_level(*record));
   // Only a member hears all nodes.
-  const auto outlook = now.replica.member ? level_schedule::outlook_of(*record, waits_s, level_newest)
-                                          : level_schedule::outlook{};
+  auto outlook = now.replica.member ? level_schedule::outlook_of(*record, waits_s, level_newest)
+                                    : level_schedule::outlook{};
+  if (outlook.wait_s && !outdated_worker.empty())
+    outlook = {outlook.level, std::nullopt, outdated_worker};
   node_.monitor.set_level_outlook(waits_s[node_.self], outlook);
   if (!outlook.is_due() || !now.replica.changes.empty())
     return level_poll_interval;
