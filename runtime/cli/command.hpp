@@ -128,6 +128,7 @@ void add_effect_commands(command& actor);
 void add_entity_commands(command& root);
 void add_erasure_commands(command& root);
 void add_workflow_commands(command& root);
+void add_queue_commands(command& root);
 void add_pool_commands(command& root);
 void add_program_commands(command& root);
 void add_schema_commands(command& root);

@@ -274,7 +274,7 @@ void add_doctor_command(command& root) {
            .by_default("30")
            .between(0, 36'500),
        duration_value("--actor-delay-max",
-                      "Report timers, messages and consumers of actors that are later than this")
+                      "Report timers, messages, consumers and unserved tasks that are later than this")
            .by_default("60s")
            .between(0, 31'536'000'000),
        duration_value("--backup-age-max", "Warn if the last backup is older than this").by_default("26h"),

@@ -22,6 +22,10 @@ struct effect_column {
 
 std::string effect_cell(const nlohmann::json& object, std::string_view field) {
   const std::string name{field};
+  if (field == "key" && object.contains("queue"))
+    return "queue " + text_of(object, "queue");
+  if (field == "message" && object.contains("queue_message"))
+    return "queue " + text_of(object, "queue_message");
   if (object.contains(name + "_base64"))
     return "base64:" + text_of(object, name + "_base64");
   const auto found = object.find(name);

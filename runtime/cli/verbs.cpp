@@ -83,8 +83,9 @@ command all_commands() {
        flag("--json", "Print JSON, one document per line")}};
   add_under(root, "Key-value commands", {add_key_commands});
   add_under(root, "Actor and log commands",
-            {add_actor_commands, add_entity_commands, add_workflow_commands, add_erasure_commands,
-             add_pool_commands, add_program_commands, add_schema_commands, add_log_commands});
+            {add_actor_commands, add_entity_commands, add_workflow_commands, add_queue_commands,
+             add_erasure_commands, add_pool_commands, add_program_commands, add_schema_commands,
+             add_log_commands});
   add_under(root, "Coordination commands", {add_lease_commands});
   add_under(root, "Cluster commands",
             {add_cluster_commands, add_keyspace_commands, add_doctor_command, add_health_command});

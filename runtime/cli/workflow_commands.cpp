@@ -16,11 +16,6 @@ namespace quorate::cli {
 
 namespace {
 
-std::string text_or_dash(const nlohmann::json& object, const std::string& name) {
-  const auto text = text_of(object, name);
-  return text.empty() ? "-" : text;
-}
-
 std::string step_wait_text(const nlohmann::json& step) {
   return step.contains("waited_ms") ? span_text(step.value("waited_ms", std::uint64_t{0}) / 1000) : "-";
 }

@@ -2,6 +2,7 @@
 #include "runtime/cli/workflow_runs.hpp"
 
 #include "runtime/cli/output.hpp"
+#include "runtime/cli/task_queues.hpp"
 #include "runtime/cli/verbs.hpp"
 
 #include <algorithm>
@@ -16,10 +17,7 @@ constexpr std::uint64_t runs_per_page_max = 1'000;
 constexpr std::size_t diagnosed_runs_max = 10;  ///< for each workflow and keyspace
 /// From this feature level on, runs with tasks are indexed, and so every node knows the parameter task_waited_ms.
 constexpr std::uint32_t task_index_level = 9;
-
-std::string workflow_arguments(const common& settings, const std::string& workflow) {
-  return workflow + (settings.keyspace.empty() ? "" : " --keyspace=" + settings.keyspace);
-}
+constexpr std::uint32_t queued_tasks_level = 10;
 
 void check_stopped_runs(const common& settings, const std::string& workflow, std::vector<finding>& findings) {
   const auto runs = fetch_runs(settings, workflow, {{"status", "stopped"}}, diagnosed_runs_max + 1);
@@ -98,20 +96,30 @@ void check_unserved_tasks(const common& settings, const std::string& workflow, c
       add(type, "a run", waited_ms, "perform " + type);
 }
 
-/// Adds to the workflow's own keyspaces those in which a node counts its runs, such as a restored copy.
+/// Adds to the workflow's own keyspaces those in which a node counts its runs or queues, such as a restored copy.
 std::set<std::string> keyspaces_with_runs(const nlohmann::json& workflow, const nlohmann::json& listing,
                                           const std::vector<node_report>& reports) {
   const auto own = keyspaces_of_workflow(workflow, listing);
   std::set<std::string> names{own.begin(), own.end()};
   for (const auto& report : reports)
     for (const auto& group : list_of(report.actors, "groups"))
-      for (const auto& counted : list_of(group, "workflows"))
-        if (text_of(counted, "name") == text_of(workflow, "name"))
-          names.insert(text_of(group, "keyspace"));
+      for (const auto& [list, field] : {std::pair{"workflows", "name"}, {"queues", "workflow"}})
+        for (const auto& counted : list_of(group, list))
+          if (text_of(counted, field) == text_of(workflow, "name"))
+            names.insert(text_of(group, "keyspace"));
   return names;
 }
 
 }  // namespace
+
+std::string text_or_dash(const nlohmann::json& object, const std::string& name) {
+  const auto text = text_of(object, name);
+  return text.empty() ? "-" : text;
+}
+
+std::string workflow_arguments(const common& settings, const std::string& workflow) {
+  return workflow + (settings.keyspace.empty() ? "" : " --keyspace=" + settings.keyspace);
+}
 
 nlohmann::json fetch_workflows(const common& settings) {
   auto to = settings.cluster();
@@ -144,18 +152,25 @@ std::string run_query(const std::string& key, std::vector<std::pair<std::string,
 std::vector<nlohmann::json> fetch_runs(const common& settings, const std::string& workflow,
                                        std::vector<std::pair<std::string, std::string>> filter,
                                        std::uint64_t limit) {
+  return fetch_workflow_list(settings, workflow, "runs", std::move(filter), limit);
+}
+
+std::vector<nlohmann::json> fetch_workflow_list(const common& settings, const std::string& workflow,
+                                                const std::string& list,
+                                                std::vector<std::pair<std::string, std::string>> filter,
+                                                std::uint64_t limit) {
   auto to = settings.cluster();
-  std::vector<nlohmann::json> runs;
+  std::vector<nlohmann::json> entries;
   filter.emplace_back("limit", std::to_string(std::min(limit, runs_per_page_max)));
   auto& from = filter.emplace_back("from", "").second;
   for (;;) {
-    const auto target = settings.scoped("/workflows/" + workflow + "/runs" + parameters(filter));
+    const auto target = settings.scoped("/workflows/" + workflow + "/" + list + parameters(filter));
     const auto page = parse_object(ask(to, {"GET", target}).body);
-    for (const auto& run : list_of(page, "runs"))
-      if (runs.size() < limit)
-        runs.push_back(run);
-    if (runs.size() == limit || !page.contains("next") || !page["next"].is_string())
-      return runs;
+    for (const auto& entry : list_of(page, list))
+      if (entries.size() < limit)
+        entries.push_back(entry);
+    if (entries.size() == limit || !page.contains("next") || !page["next"].is_string())
+      return entries;
     from = text_of(page, "next");
   }
 }
@@ -180,7 +195,7 @@ std::vector<finding> diagnose_workflows(common settings, const std::vector<node_
   });
   if (source == reports.end())
     return {};
-  std::vector<finding> findings;
+  auto findings = diagnose_outdated_workers(reports);
   const auto check = [&](const std::string& subject, const auto& request) {
     try {
       request();
@@ -202,7 +217,9 @@ std::vector<finding> diagnose_workflows(common settings, const std::vector<node_
       const auto name = text_of(workflow, "name");
       check("the workflow " + name, [&] {
         check_stopped_runs(settings, name, findings);
-        if (source->view.value("level", 0U) >= task_index_level)
+        if (const auto level = source->view.value("level", 0U); level >= queued_tasks_level)
+          check_queues(settings, name, reports, delay_max, findings);
+        else if (level >= task_index_level)
           check_unserved_tasks(settings, name, figures_of_tasks(reports, keyspace, name, delay_max),
                                delay_max, findings);
       });

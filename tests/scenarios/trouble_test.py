@@ -2,7 +2,6 @@
 """Stopped runs, waiting tasks, dead letters and failing handlers in the metrics, console and doctor."""
 import json
 import re
-import threading
 import unittest
 
 from cluster import TIMEOUT_SECONDS, Cluster, Node, wait_until
@@ -28,22 +27,6 @@ class RunsTest(WorkflowCase):
         report = json.loads(self.cluster.cli("doctor", "--json", "--actor-delay-max=1s", *options).stdout)
         return [one["message"] for one in report["problems"] + report["warnings"] if one["check"] == check]
 
-    def leave_consumer(self, task_type: str) -> None:
-        """Runs a worker until it has a consumer in each shard."""
-        def is_registered() -> bool:
-            groups = self.node.ok("GET", "/actors/status").json()["groups"]
-            return sum(one["name"] == task_type for group in groups for one in group["consumers"]) == 2
-
-        stop = threading.Event()
-        worker = threading.Thread(target=self.client().workflow("trip").serve,
-                                  args=(task_type, task_type, quote), kwargs={"stop": stop})
-        worker.start()
-        try:
-            wait_until("the consumer", is_registered)
-        finally:
-            stop.set()
-            worker.join()
-
     def test_stopped_runs_are_counted_across_a_split_and_while_their_shards_sleep(self) -> None:
         self.open(WORKFLOWS="noexcept")
         self.assertEqual((series(self.node)[STOPPED], troubles(self.node)), (0, {}))
@@ -68,20 +51,28 @@ class RunsTest(WorkflowCase):
             self.trips.result("t", TIMEOUT_SECONDS)
         wait_until("the gauge to go", lambda: WAITED not in series(self.node))
 
-    def test_only_a_slow_consumer_of_its_own_type_explains_a_waiting_task(self) -> None:
+    def test_below_the_level_of_queues_only_a_slow_consumer_of_its_type_explains_a_waiting_task(self) -> None:
         self.open()
-        self.leave_consumer("Reminded")
         self.confirmed("t", 1)
-        wait_until("the other consumer's lag", lambda: self.findings("actor_consumers"))
-        [finding] = self.findings("workflow_tasks")
-        self.assertRegex(finding, '"t" of the workflow trip .* perform GetQuote')
 
-        with self.serving(quote):
-            self.trips.result("t", TIMEOUT_SECONDS)
-        self.confirmed("u", 1)
-        wait_until("the task's age", lambda: series(self.node).get(WAITED, 0) > 1.5)
-        self.assertRegex(" ".join(self.findings("actor_consumers")), "consumer quotes")
-        self.assertEqual(self.findings("workflow_tasks"), [])
+        def findings_with_consumer_of(task_type: str) -> list[str]:
+            def respond(method: str, path: str) -> tuple[int, str]:
+                response = self.node.request(method, path)
+                if path == "/cluster":
+                    return response.status, json.dumps(response.json() | {"level": 9})
+                if path != "/actors/status":
+                    return response.status, response.body.decode()
+                page = response.json()
+                for group in page["groups"]:
+                    group["consumers"] = [{"actor": "trip", "lag_ms": 9000, "types": [task_type]}]
+                return response.status, json.dumps(page)
+
+            with ScriptedServer(respond) as proxy:
+                return self.findings("workflow_tasks", f"--endpoints={proxy.address}")
+
+        [finding] = wait_until("the finding", lambda: findings_with_consumer_of("Reminded"))
+        self.assertRegex(finding, '"t" of the workflow trip .* perform GetQuote')
+        self.assertEqual(findings_with_consumer_of("GetQuote"), [])
 
     def test_a_refused_parameter_is_reported_unless_the_cluster_is_too_old_for_it(self) -> None:
         self.open()
