@@ -260,6 +260,29 @@ class ScriptedTest(unittest.TestCase):
                 asks += 10 / (lane.standby_until - lane.granted_at)
         self.assertTrue(3 <= asks <= 8, asks)
 
+    def test_a_task_worker_consumes_events_at_an_old_node_and_claims_once_that_is_refused(self) -> None:
+        def node(method: str, path: str) -> tuple[int, str]:
+            if "/workflows/" not in path:
+                return self.node(method, path)
+            if not self.refusal:
+                return error(404, "not_found")
+            if "/claim" in path:
+                stop.set()
+            return 200, '{"tasks":[],"lost":[],"renew_ms":3000}'
+
+        stop = threading.Event()
+        self.enterContext(mock.patch("quorate._LEVEL_CHECK_SECONDS", TIMEOUT_SECONDS))
+        workflow = self.actor(node)._cluster.workflow("a")
+        pool = self.enterContext(ThreadPoolExecutor(1))
+        self.addCleanup(stop.set)
+        worker = pool.submit(workflow.serve, "Paid", "c", self.record, stop=stop, worker="pod")
+        self.wait_for_cursor()
+        self.refusal = 412, json.dumps({"error": "precondition_failed", "message": "Use task queues."})
+        worker.result(TIMEOUT_SECONDS)
+        self.assertEqual({query["worker"] for _, query in self.claims}, {"queues:pod"})
+        claims = [json.loads(body) for path, _, body in self.server.requests if "/claim" in path]
+        self.assertEqual((claims[0]["name"], claims[0]["slots"], claims[-1]["leave"]), ("pod", 1, True))
+
     def test_invalid_options_are_named(self) -> None:
         actor = self.actor()
         for name, value in ("concurrency", 0), ("attempts_max", -1), ("handler_timeout", -1):
