@@ -80,6 +80,10 @@ class Client(unittest.TestCase):
         self.start(3, "actor_node", "trips", WORKFLOWS="haggling")
         self.check("workers.ts", compiled=["worker_process.ts"])
 
+    def test_a_blocked_event_loop(self):
+        self.start(1, "actor_node", "trips", WORKFLOWS="haggling")
+        self.check("blocking.ts", compiled=["blocking_process.ts"])
+
     def test_queues(self):
         self.start(1, "actor_node", "trips", WORKFLOWS="queues")
         self.check("queues.ts")

@@ -4,6 +4,9 @@ import { isObject } from "./json.ts";
 import { percentEncoded } from "./text.ts";
 import { anySignal } from "./time.ts";
 
+/** Silence is counted in ticks, so that a blocked event loop, which reads no response, uses up only one. */
+const SILENCE_TICKS = 4;
+
 /** An undefined value is left out. */
 export type Query = Record<string, string | number | bigint | boolean | undefined>;
 
@@ -68,11 +71,14 @@ export class Exchange {
   }
 
   async #within<Value>(ms: number, step: Promise<Value>): Promise<Value> {
-    const timer = setTimeout(() => this.#stop.abort(new Error(`no response within ${ms} ms`)), ms);
+    let ticks = 0;
+    const timer = setInterval(() => {
+      if (++ticks === SILENCE_TICKS) this.#stop.abort(new Error(`no response within ${ms} ms`));
+    }, ms / SILENCE_TICKS);
     try {
       return await step;
     } finally {
-      clearTimeout(timer);
+      clearInterval(timer);
     }
   }
 }

@@ -11,6 +11,11 @@ export async function control(verb: "kill" | "start" | "freeze" | "thaw", ...nod
   for (const node of nodes) await fetch(`${variable("TEST_CONTROL")}/${verb}/${node}`, { method: "POST" });
 }
 
+/** Blocks the event loop. */
+export function block(ms: number): void {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+}
+
 export async function until(goal: string, isReached: () => unknown): Promise<void> {
   for (const deadline = Date.now() + 60_000; !(await isReached()); await setTimeout(50)) {
     assert.ok(Date.now() < deadline, `timed out waiting for ${goal}`);

@@ -2,6 +2,7 @@
 // A worker that workers.ts ends with a signal. Its handler never returns by itself, or blocks the event loop.
 import { once } from "node:events";
 import { Cluster, stopSignal } from "quorate";
+import { block } from "./support.ts";
 import { program } from "./trips.ts";
 
 const blocksMs = Number(process.argv[2]);
@@ -11,7 +12,7 @@ await new Cluster({ program, onWarning() {} }).workflow("haggle").serve(
   async (task) => {
     await task.heartbeat("begun");
     console.log(task.attempt);
-    if (blocksMs) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, blocksMs);
+    if (blocksMs) block(blocksMs);
     else await once(task.signal, "abort").then(() => console.log(String(task.signal.reason)));
     task.signal.throwIfAborted();
     return { price: -BigInt(task.attempt) };

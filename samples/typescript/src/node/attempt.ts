@@ -17,7 +17,7 @@ import {
 import { sleep } from "../time.ts";
 import type { Request } from "../transport.ts";
 import { fromWire } from "../wire.ts";
-import type { ClaimedTask } from "./claim_messages.ts";
+import { type ClaimedTask, Fate, fateOf, type Offer, settle } from "./claim_messages.ts";
 
 /** A long task asks its run this often whether it should stop, unless it sends heartbeats. */
 const CHECK_MS = 3000;
@@ -27,6 +27,8 @@ const RETRY_MS = 250;
 
 export class Attempt {
   readonly #plan: WorkerPlan;
+  readonly #offer: Offer;
+  readonly #startHeartbeatTimeout: () => void;
   readonly #claimed: Omit<Task, "token" | "progress" | "signal" | "heartbeat"> & ClaimedTask;
   /** Tells the handler to stop. */
   readonly #work = new AbortController();
@@ -35,19 +37,24 @@ export class Attempt {
   #isRevoked = false;
   #check: NodeJS.Timeout | undefined;
 
-  constructor(plan: WorkerPlan, claimed: ClaimedTask) {
+  constructor(plan: WorkerPlan, offer: Offer, startHeartbeatTimeout: () => void) {
     this.#plan = plan;
-    this.#claimed = fromWire(claimed);
+    this.#offer = offer;
+    this.#startHeartbeatTimeout = startHeartbeatTimeout;
+    this.#claimed = fromWire(offer.task);
   }
 
   /** Returns whether the task is finished for this worker. If not, it returns to the queue. */
   async run(): Promise<boolean> {
     try {
-      const outcome = await this.#perform();
+      const state = await this.#state();
+      // Nothing is awaited between this and the handler, so no other handler can delay it.
+      if (!settle(this.#offer, Fate.begun)) return false;
+      const outcome = await this.#perform(state);
       if (outcome) await this.#report(outcome);
       return true;
     } catch (error) {
-      if (this.#life.signal.aborted) return false;
+      if (this.#life.signal.aborted || fateOf(this.#offer) === Fate.withdrawn) return false;
       this.#warn(`returns to the queue: ${messageOf(error)}`);
       await sleep(RETURN_PAUSE_MS, this.#life.signal).catch(() => {});
       return false;
@@ -71,14 +78,11 @@ export class Attempt {
   }
 
   /** Returns the report, if there is anything to report. */
-  async #perform(): Promise<Request | undefined> {
+  async #perform(state: TaskState): Promise<Request | undefined> {
     const token = this.#claimed.task;
-    let state = await this.#state();
     if (state.abandoned || state.running) return undefined;
     const progress = state.progress ?? "";
-    // The timeout runs from the first heartbeat, which the handler might never send.
-    if (state.heartbeatTimeoutMs && !state.cancelled)
-      state = await this.#ask(heartbeatReport(token, undefined));
+    if (state.heartbeatTimeoutMs && !state.cancelled) this.#startHeartbeatTimeout();
     this.#note(state);
     try {
       this.#work.signal.throwIfAborted();

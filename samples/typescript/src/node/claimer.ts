@@ -2,14 +2,16 @@
 // Takes tasks from a queue, and keeps their lease.
 import { messageOf, Refused } from "../errors.ts";
 import { stringify } from "../json.ts";
-import { report, type TaskState } from "../task.ts";
+import { heartbeatReport, report, type TaskState } from "../task.ts";
 import { sleep, TIMER_MS_MAX } from "../time.ts";
-import type { Transport } from "../transport.ts";
+import type { Request, Transport } from "../transport.ts";
 import {
   type ClaimedTask,
   type ClaimSettings,
+  Fate,
   type FromClaimer,
-  Handover,
+  fateOf,
+  offerOf,
   settle,
   type ToClaimer,
 } from "./claim_messages.ts";
@@ -18,8 +20,10 @@ import {
 const CLAIM_TIMEOUT_MS = 1500;
 /** A frozen node delays an idle worker by about this much. */
 const WAIT_MS = 5000;
-/** Tasks that the main thread has not begun by then return to the queue. */
-const HANDOVER_MS = 500;
+/** Tasks that a blocked main thread has not begun by then return to the queue. */
+const BEGIN_MS = 500;
+/** The main thread counts as blocked if it has not answered a probe by then. */
+const PROBE_MS = 100;
 const RETRY_MS = 500;
 const OVERDUE_RECHECK_MS = 10_000;
 
@@ -31,7 +35,7 @@ interface Grant {
 
 /**
  * It runs on a thread of its own, so that a handler that blocks the event loop keeps its lease, and can be overdue.
- * Invariant: at most one claim and one wait are in flight.
+ * Invariant: at most one claim, one wait and one probe are in flight.
  */
 export class Claimer {
   readonly #transport: Transport;
@@ -43,7 +47,11 @@ export class Claimer {
   readonly #finished: number[] = [];
   #number = 0;
   #state: "serving" | "draining" | "leaving" = "serving";
-  /** The main thread has not seen the last offer in time. */
+  /** The most tasks that one claim asks for. It is lower after tasks have been withdrawn. */
+  #batchMax: number;
+  /** The probe that the main thread has yet to answer. */
+  #probe: PromiseWithResolvers<boolean> | undefined;
+  /** That probe is late. */
   #isBlocked = false;
   #isWaiting = false;
   /** The last claim has got fewer tasks than it has asked for. */
@@ -55,20 +63,22 @@ export class Claimer {
     this.#transport = transport;
     this.#settings = settings;
     this.#post = post;
+    this.#batchMax = settings.concurrency;
   }
 
   /** Resolves after the worker has left. */
   async run(): Promise<void> {
-    while (this.#state !== "leaving") {
+    while (!this.#isLeaving()) {
+      await this.#isResponsive();
       this.#due = Promise.withResolvers();
-      const slots =
-        this.#state === "serving" && !this.#isBlocked ? this.#settings.concurrency - this.#running.size : 0;
+      if (this.#isLeaving()) break;
+      const slots = this.#slots();
       const sentMs = performance.now();
       const grant = await this.#claim({ slots, running: [...this.#running.keys()] });
       for (const claim of grant.lost ?? []) {
         this.#post({ kind: "revoked", claim, reason: "the worker's lease has ended" });
       }
-      if (grant.tasks.length > 0) this.#offer(grant.tasks);
+      if (grant.tasks.length > 0) void this.#offer(grant.tasks);
       this.#isIdle = grant.tasks.length < slots;
       if (this.#isIdle && !this.#isWaiting) void this.#wait();
       const renewal = setTimeout(this.#due.resolve, Math.max(sentMs + grant.renew_ms - performance.now(), 0));
@@ -80,15 +90,42 @@ export class Claimer {
 
   receive(message: ToClaimer): void {
     if (message.kind === "responsive") {
+      this.#probe?.resolve(true);
+      this.#probe = undefined;
       if (!this.#isBlocked) return;
       this.#isBlocked = false;
+    } else if (message.kind === "timed") {
+      void this.#startHeartbeatTimeout(message.task);
+      return;
     } else if (message.kind === "released") {
+      if (!this.#running.has(message.claim)) return;
       this.#release(message.claim);
       if (message.isFinished) this.#finished.push(message.claim);
     } else {
       this.#state = message.kind === "drain" ? "draining" : "leaving";
     }
     this.#due.resolve();
+  }
+
+  #isLeaving(): boolean {
+    return this.#state === "leaving";
+  }
+
+  #slots(): number {
+    if (this.#state !== "serving" || this.#isBlocked) return 0;
+    return Math.min(this.#settings.concurrency - this.#running.size, this.#batchMax);
+  }
+
+  #isResponsive(): Promise<boolean> {
+    if (this.#probe) return this.#probe.promise;
+    const probe = Promise.withResolvers<boolean>();
+    this.#probe = probe;
+    this.#post({ kind: "probe" });
+    const timer = setTimeout(() => {
+      this.#isBlocked = true;
+      probe.resolve(false);
+    }, PROBE_MS);
+    return probe.promise.finally(() => clearTimeout(timer));
   }
 
   /** Repeats a claim until it succeeds, unless it is the first, access is denied or the worker is leaving. */
@@ -107,7 +144,7 @@ export class Claimer {
       } catch (error) {
         const status = error instanceof Refused ? error.status : undefined;
         const isFinal = status === 401 || status === 403 || (number === 1 && status !== 507);
-        if (isFinal || this.#state === "leaving") throw error;
+        if (isFinal || this.#isLeaving()) throw error;
         // During a change of the program, only some nodes may know the type.
         if (status !== undefined) this.#transport.preferNext();
         if (failures === 0)
@@ -140,16 +177,40 @@ export class Claimer {
     if (this.#isIdle) this.#due.resolve();
   }
 
-  #offer(tasks: ClaimedTask[]): void {
-    const handover = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
+  /** Withdraws tasks only if the main thread is blocked. A slow node would delay other workers as well. */
+  async #offer(tasks: ClaimedTask[]): Promise<void> {
+    const offers = tasks.map(offerOf);
     for (const task of tasks) this.#watch(task, this.#settings.handlerTimeoutMs);
-    this.#post({ kind: "offer", tasks, handover });
-    setTimeout(() => {
-      if (!settle(handover, Handover.withdrawn)) return;
-      for (const { claim } of tasks) this.#release(claim);
-      this.#isBlocked = true;
+    this.#post({ kind: "offer", offers });
+    const open = () =>
+      offers.filter((offer) => fateOf(offer) === Fate.open && this.#running.has(offer.task.claim));
+    await sleep(BEGIN_MS - PROBE_MS);
+    while (open().length > 0 && (await this.#isResponsive())) await sleep(PROBE_MS);
+
+    const withdrawn = open().filter((offer) => settle(offer, Fate.withdrawn));
+    for (const { task } of withdrawn) this.#release(task.claim);
+    if (withdrawn.length > 0) {
+      this.#batchMax = Math.max(offers.length - withdrawn.length, 1);
       this.#due.resolve();
-    }, HANDOVER_MS);
+    } else if (this.#batchMax < this.#settings.concurrency) {
+      this.#batchMax *= 2;
+      this.#due.resolve();
+    }
+  }
+
+  /** The timeout runs from the first heartbeat, which the handler might never send. */
+  async #startHeartbeatTimeout({ claim, task }: ClaimedTask): Promise<void> {
+    while (!(await this.#tell(heartbeatReport(task, undefined))) && this.#running.has(claim)) {
+      await sleep(RETRY_MS);
+    }
+  }
+
+  /** Returns nothing if the report has failed. */
+  async #tell(request: Request): Promise<TaskState | undefined> {
+    const reply = await this.#transport
+      .send({ ...request, path: this.#settings.path + request.path })
+      .catch(() => undefined);
+    return reply?.json as TaskState | undefined;
   }
 
   #release(claim: number): void {
@@ -164,13 +225,11 @@ export class Claimer {
 
   /** The handler keeps its slot until it returns. */
   async #reportOverdue(task: ClaimedTask): Promise<void> {
-    const { handlerTimeoutMs, path } = this.#settings;
+    const { handlerTimeoutMs } = this.#settings;
     const request = report(task.task, { overdue_ms: Math.ceil(Math.min(handlerTimeoutMs, TIMER_MS_MAX)) });
-    const reply = await this.#transport
-      .send({ ...request, path: path + request.path })
-      .catch(() => undefined);
+    const state = await this.#tell(request);
     if (!this.#running.has(task.claim)) return;
-    if (!reply || (reply.json as TaskState).running) {
+    if (!state || state.running) {
       this.#watch(task, Math.min(handlerTimeoutMs, OVERDUE_RECHECK_MS));
     } else {
       this.#post({

@@ -7,14 +7,7 @@ import { Refused, Unreachable } from "../errors.ts";
 import type { WorkerPlan } from "../task.ts";
 import { checkedMs, TIMER_MS_MAX } from "../time.ts";
 import { Attempt } from "./attempt.ts";
-import {
-  type ClaimedTask,
-  type ClaimSettings,
-  type FromClaimer,
-  Handover,
-  settle,
-  type ToClaimer,
-} from "./claim_messages.ts";
+import type { ClaimSettings, FromClaimer, Offer, ToClaimer } from "./claim_messages.ts";
 
 const CONCURRENCY_MAX = 1024;
 const NO_QUEUES = "a worker needs task queues: upgrade all nodes, and raise the cluster's feature level";
@@ -95,9 +88,12 @@ class Worker {
     const { warn } = this.#plan.route.client.transport;
     switch (message.kind) {
       case "offer":
-        if (this.#state === "serving" && settle(message.handover, Handover.accepted)) {
-          for (const task of message.tasks) void this.#run(task);
+        for (const offer of message.offers) {
+          if (this.#state === "serving") void this.#run(offer);
+          else this.#post({ kind: "released", claim: offer.task.claim, isFinished: false });
         }
+        break;
+      case "probe":
         this.#post({ kind: "responsive" });
         break;
       case "revoked":
@@ -112,8 +108,9 @@ class Worker {
     }
   }
 
-  async #run(task: ClaimedTask): Promise<void> {
-    const attempt = new Attempt(this.#plan, task);
+  async #run(offer: Offer): Promise<void> {
+    const { task } = offer;
+    const attempt = new Attempt(this.#plan, offer, () => this.#post({ kind: "timed", task }));
     this.#attempts.set(task.claim, attempt);
     const isFinished = await attempt.run();
     if (!this.#attempts.delete(task.claim)) return;
