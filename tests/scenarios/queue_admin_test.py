@@ -272,6 +272,25 @@ class RoutesTest(QueueCase):
         self.assertEqual(worker.wait(TIMEOUT_SECONDS), 0)
         self.assertEqual(self.call("GET", PART)["queue"]["workers"], 0)
 
+    def test_the_sample_worker_uses_tls_and_a_token_and_ends_when_it_should(self) -> None:
+        self.start(tls=True)
+        self.node.ok("PUT", "/access/users/ada?wait=true", {"roles": ["admin"]})
+        token = self.node.ok("POST", "/access/tokens?wait=true", {"user": "ada"}).json()["token"]
+        command = HTTP_WORKER, f"https://{self.node.address}{BATCH}", "Part", "jq", ".number * 10"
+        untrusting = self.cluster.spawn("untrusting", *command, QUORATE_CURL_CONF="")
+        self.assertEqual(untrusting.wait(10), 1)
+        self.assertIn("certificate", self.cluster.log("untrusting"))
+
+        (self.cluster.path / "ada.conf").write_text(f'cacert = "certs/ca.pem"\noauth2-bearer = "{token}"\n')
+        worker = self.cluster.spawn("worker", *command, QUORATE_CURL_CONF="ada.conf")
+        self.call("POST", BATCH, {"name": "b", "parts": 2})
+        self.assertEqual(self.result("b"), 30)
+        self.node.kill()
+        wait_until("retries", lambda: self.cluster.log("worker").count("curl: (7)") > 1)
+        self.assertIsNone(worker.poll())
+        worker.terminate()
+        self.assertEqual(worker.wait(10), 1, "it could not leave")
+
 
 class CommandsTest(QueueCase):
     def test_queues_are_listed_shown_and_limited(self) -> None:
