@@ -267,7 +267,10 @@ private:
     std::erase_if(worker.handlers, [&](const model_worker::handler& one) {
       if (now_ms() < one.ends_ms)
         return false;
-      report(one.task);
+      if (fault(2))
+        ++seen["missing reports"];
+      else
+        report(one.task);
       worker.finished.push_back(one.task.event().position());
       worker.claim_ms = 0;
       return true;
@@ -403,7 +406,7 @@ TEST_CASE(
     REQUIRE_MESSAGE(first == "", "seed ", seed);
   }
   for (const auto* rare : {"deaths", "outages", "splits with tasks", "restores", "clean stops with tasks",
-                           "stale claims", "suspects", "lost claims"})
+                           "stale claims", "suspects", "lost claims", "missing reports"})
     CHECK_MESSAGE(queue_simulation::seen[rare] > 0, std::string{rare});
 }
 

@@ -123,8 +123,6 @@ machine_answer execute_queue_message(const actor_envelope& envelope, const comma
 }
 
 machine_answer answer_queue_query(const actor_envelope& envelope, const handler_call& call) {
-  if (level_for_queries(call.rows) < task_queues_level)
-    return {errc::not_spoken, "Task queues need feature level 10; upgrade all nodes and raise the level."};
   const auto message = parse_queue_message(envelope.message).value_or(queue_wire::Message{});
   const queue_source source{call.rows, call.actor, static_cast<std::uint64_t>(effects_of(call).now_ms()),
                             call.is_foreign};
@@ -138,9 +136,13 @@ machine_answer answer_queue_query(const actor_envelope& envelope, const handler_
     return {errc::ok, show_queue(source, *name, message.show()).SerializeAsString()};
   if (!name || !message.has_wait())
     return malformed_queue_message();
+  // A group learns its level with its first command. Until then, a claim is due and finds out.
+  const auto head = read_effects_head(call.rows);
+  if (head.now_ms() != 0 && level_for_queries(call.rows) < task_queues_level)
+    return {errc::not_spoken, "Task queues need feature level 10; upgrade all nodes and raise the level."};
   queue_wire::WaitState state;
   state.set_is_due(is_claim_due(source, *name, message.wait()));
-  state.set_event_last(read_effects_head(call.rows).event_last());
+  state.set_event_last(head.event_last());
   return {errc::ok, state.SerializeAsString()};
 }
 

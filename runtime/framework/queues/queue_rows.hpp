@@ -16,12 +16,13 @@ namespace quorate {
 /// The letter that follows the queue's prefix in a row's key.
 enum class queue_table : char {
   head = 'h',
-  task = 't',      ///< + task_row_id: a Task that waits, or that a worker has
+  task = 't',      ///< + task_row_id: a Task that waits, that a worker has, or that is finished
+  finished = 'f',  ///< + task_row_id: the deadline for the run to confirm that a worker has reported the Task
   age = 'a',       ///< + serial: the task_row_id of each Task that waits
   entry = 'l',     ///< + the ID of a Line + a number
   group = 'g',     ///< + name: a Group with tasks, own limits or a used rate
   worker = 'w',    ///< + ID: a Worker
-  deadline = 'x',  ///< + time + the key of a Group or a Worker: empty
+  deadline = 'x',  ///< + time + the key of a Group, a Worker or a finished Task: empty
 };
 
 /// Names an attempt. A repeated offer has the same ID.

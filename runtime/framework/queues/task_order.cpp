@@ -15,6 +15,7 @@ using queue_wire::Ring;
 
 /// Lanes leave their ring when their turn finds their group at a limit. One message takes out this many.
 constexpr std::size_t passed_lanes_max = 1'000;
+constexpr std::uint64_t confirmation_ms = 10'000;
 
 /// The suspects of a priority have a rank of their own, so that a worker can pass over them.
 int rank_of(const queue_wire::Task& task) {
@@ -231,10 +232,14 @@ std::optional<queue_wire::Task> task_order::remove(const effect_wire::Ticket& ti
   auto task = store_.read<queue_wire::Task>(queue_table::task, id);
   if (!task)
     return std::nullopt;
-  if (store_.get(queue_table::age, ordered_key(task->serial())))
+  if (store_.get(queue_table::age, ordered_key(task->serial()))) {
     end_waiting(*task);
-  else if (only_if_waiting)
+  } else if (only_if_waiting) {
     return std::nullopt;
+  } else if (const auto deadline = store_.get(queue_table::finished, id)) {
+    store_.move_deadline(queue_table::finished, id, effect_rows::number_in(*deadline), 0);
+    store_.erase(queue_table::finished, id);
+  }
   forget(*task, id);
   return task;
 }
@@ -281,17 +286,31 @@ std::optional<queue_wire::Task> task_order::task_in(const queue_wire::Worker::Sl
   return task && task->serial() == slot.serial() ? std::move(task) : std::nullopt;
 }
 
-std::optional<queue_wire::Task> task_order::release(const queue_wire::Worker::Slot& slot, bool returns) {
+std::optional<queue_wire::Task> task_order::release(const queue_wire::Worker::Slot& slot, claim_end how) {
   auto& of = group(slot.group());
   ENSURE(of.running() > 0 && head_.running() > 0, "a queue does not count a worker's slot");
   of.set_running(of.running() - 1);
   head_.set_running(head_.running() - 1);
   auto task = task_in(slot);
-  if (task && returns)
+  if (!task)
+    return task;
+  if (how == claim_end::returned) {
     begin_waiting(*task, slot.task());
-  else if (task)
+  } else if (how == claim_end::lost) {
     forget(*task, slot.task());
+  } else {
+    const auto due_ms = store_.now_ms() + confirmation_ms;
+    store_.put(queue_table::finished, slot.task(), ordered_key(due_ms));
+    store_.move_deadline(queue_table::finished, slot.task(), 0, due_ms);
+  }
   return task;
+}
+
+void task_order::return_unconfirmed(const std::string& id) {
+  const auto task = store_.read<queue_wire::Task>(queue_table::task, id);
+  ENSURE(task, "a deadline of a queue names a task that is missing");
+  store_.erase(queue_table::finished, id);
+  begin_waiting(*task, id);
 }
 
 }  // namespace quorate

@@ -11,6 +11,12 @@
 
 namespace quorate {
 
+enum class claim_end : std::uint8_t {
+  returned,  ///< the task goes back to its place
+  finished,  ///< it stays until its run confirms that, since the worker's report may have failed
+  lost,      ///< it is erased, and the caller tells its run
+};
+
 /// A group's tasks wait in lanes, and the lanes wait in rings for their turn. A group at its limit leaves the rings, so no
 /// operation passes over its tasks. It lives for one message.
 ///
@@ -31,8 +37,10 @@ public:
   [[nodiscard]] std::optional<queue_wire::Task> take(queue_wire::Section& section, bool with_suspects);
   /// Returns the slot's task, unless that has been removed.
   [[nodiscard]] std::optional<queue_wire::Task> task_in(const queue_wire::Worker::Slot& slot) const;
-  /// Frees a worker's slot, and returns as `task_in`. The task goes back to its place if it `returns`, and is erased otherwise.
-  std::optional<queue_wire::Task> release(const queue_wire::Worker::Slot& slot, bool returns);
+  /// Frees a worker's slot, and returns as `task_in`.
+  std::optional<queue_wire::Task> release(const queue_wire::Worker::Slot& slot, claim_end how);
+  /// Puts a finished task back in its place, because its run has not removed it in time.
+  void return_unconfirmed(const std::string& id);
 
   /// At least 1 if `take` would return a task, and at most the number of those that wait.
   [[nodiscard]] std::uint64_t ready_tasks(queue_wire::Section& section);

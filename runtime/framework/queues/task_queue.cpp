@@ -100,6 +100,8 @@ void task_queue::run_timer() {
   for (const auto& [table, name] : store_.take_due_deadlines(checked_rows_max)) {
     if (table == queue_table::group)
       order_.group(name).clear_check_ms();
+    else if (table == queue_table::finished)
+      order_.return_unconfirmed(name);
     else
       workers_.check_lease(name);
   }

@@ -77,12 +77,14 @@ void worker_table::release_unlisted(const queue_wire::Claim& request, Worker& wo
   for (int i = 0; i < slots.size(); ++i) {
     const auto& slot = slots[i];
     // The sender of a repeated claim has not seen what its first copy has got.
-    if (slot.number() == request.number() || std::ranges::binary_search(running, slot.claim())) {
+    if ((slot.number() == request.number() && !request.leaves()) ||
+        std::ranges::binary_search(running, slot.claim())) {
       slots.SwapElements(kept++, i);
       continue;
     }
-    const auto returns = !std::ranges::binary_search(finished, slot.claim());
-    if (const auto task = order_.release(slot, returns); task && returns) {
+    const auto how =
+        std::ranges::binary_search(finished, slot.claim()) ? claim_end::finished : claim_end::returned;
+    if (const auto task = order_.release(slot, how); task && how == claim_end::returned) {
       auto& ticket = *effects_.letters.emplace_back(task->event().from().key()).message.mutable_returned();
       ticket = task->event().task().ticket();
       ticket.set_claim(slot.claim());
@@ -148,7 +150,7 @@ std::expected<queue_wire::Grant, failure> worker_table::claim(const queue_wire::
   if (auto refusal = check(request, known))
     return std::unexpected{std::move(*refusal)};
   auto& section = store_.section(request.type());
-  const auto is_repeated = known && known->number() == request.number();
+  const auto is_repeated = known && known->number() == request.number() && !request.leaves();
   section.set_workers(section.workers() + (known ? 0 : 1));
   auto worker = std::move(known).value_or(Worker{});
   queue_wire::Grant grant;
@@ -195,7 +197,7 @@ void worker_table::check_lease(const std::string& id) {
     return store_.put(queue_table::worker, id, worker->SerializeAsString());
   }
   for (const auto& slot : worker->slots())
-    if (const auto task = order_.release(slot, false))
+    if (const auto task = order_.release(slot, claim_end::lost))
       effects_.report_lost(*task);
   stop_waiting(*worker);
   auto& section = store_.section(worker->type());
