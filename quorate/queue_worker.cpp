@@ -71,6 +71,9 @@ public:
     // This actor may be unreachable, so nothing may refer to it any more.
     abandon_tasks();
     claims_.leave({});
+    // Anonymous, so that a receiver without a handler for it has no one to return an error to.
+    if (failure_)
+      caf::anon_send(worker_.receiver, subscription_ended{id(), failure_});
     worker_.receiver = nullptr;
   }
 
@@ -304,9 +307,15 @@ private:
 
   void take_result(attempt& task, const caf::expected<std::string>& encoded) {
     const auto error = encoded ? caf::error{} : encoded.error();
-    if (error == caf::sec::unexpected_message || error == caf::sec::unexpected_response)
-      return fail(to_error(
-          {errc::invalid_command, "the receiver failed to handle a task: " + caf::to_string(error)}));
+    if (error == caf::sec::unexpected_message)
+      return fail(to_error({errc::invalid_command, "the receiver has no handler for a task of the type " +
+                                                       quorate::quoted(consumer_.types.front()) +
+                                                       " with an event_info: " + caf::to_string(error)}));
+    if (error == caf::sec::unexpected_response)
+      return fail(to_error({errc::invalid_command,
+                            "the handler of a task must return the type that serve_tasks names, which is " +
+                                (worker_.result_type.empty() ? "void" : worker_.result_type) + ": " +
+                                caf::to_string(error)}));
     if (spares_attempt(error))
       return task.withdrawal.stop_requested() ? return_late(task) : return_later(task);
     if (task.at == stage::starting)
@@ -374,10 +383,10 @@ private:
     claims_.leave([this](const backend::response&) { quit(); });
   }
 
+  /// The receiver learns the reason once the tasks are back in their queue, because it may then end the process.
   void fail(const caf::error& reason) {
-    // Anonymous, so that a receiver without a handler for it has no one to return an error to.
     if (!is_draining_)
-      caf::anon_send(worker_.receiver, subscription_ended{id(), reason});
+      failure_ = reason;
     stop();
   }
 
@@ -392,6 +401,7 @@ private:
   std::size_t ahead_max_ = consumer_.concurrency;
   std::optional<caf::actor_clock::time_point> probed_at_;  ///< set while the actor may be in a handler
   caf::actor event_consumer_;
+  caf::error failure_;
   bool has_consumed_ = false;
   bool is_draining_ = false;
   bool has_stopped_ = false;

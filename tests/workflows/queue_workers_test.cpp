@@ -214,6 +214,22 @@ TEST_CASE("a second worker of events does not stall a shard behind a long event"
     caf::anon_send_exit(worker, caf::exit_reason::user_shutdown);
 }
 
+TEST_CASE("a worker whose handler returns another type is told so, and uses no attempt") {
+  office o{fan_out({.attempts_max = 1})};
+  std::string reason;
+  const auto actor = o.cluster.system().spawn([&]() -> caf::behavior {
+    return {[](const Square&, const quorate::event_info&) { return std::string{"one"}; },
+            [&](const quorate::subscription_ended& end) { reason = quorate::error_message(end.reason); }};
+  });
+  const auto tasks = o.cluster.serve_tasks<script, Square, std::int64_t>("script", "squarer", actor);
+  o.start("a", 1);
+  o.cluster.run_for(20s);
+  CHECK(contains(reason, "that serve_tasks names, which is int64_t"));
+  const timed_worker worker{o, 1ms};
+  CHECK(o.result("a") == "done");
+  caf::anon_send_exit(actor, caf::exit_reason::user_shutdown);
+}
+
 TEST_CASE("invalid options of a task or a worker get one clear error") {
   office o{fan_out({.priority = 100})};
   CHECK(contains(quorate::error_message(o.cluster.call(o.runs, Begin{"a!", 1}).error()), "priority is 101"));

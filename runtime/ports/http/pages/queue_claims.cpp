@@ -61,7 +61,7 @@ std::optional<std::string> read_claim_field(const std::string& name, const nlohm
     claim.set_type(value.get<std::string>());
   } else if (name == "number") {
     if (!is_integer_between(value, 1, INT64_MAX))
-      return "an integer from 1 on";
+      return std::format("an integer from 1 to {}", INT64_MAX);
     claim.set_number(value.get<std::uint64_t>());
   } else if (name == "slots") {
     if (!is_integer_between(value, 0, limits::claimed_tasks_max))

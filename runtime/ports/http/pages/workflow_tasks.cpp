@@ -121,7 +121,7 @@ page_result get_task(const page_request& asked, const edge_backend& node) {
   const auto* token = asked.query.find("task");
   const auto event = token != nullptr ? parse_task_token(asked.name, *token) : std::nullopt;
   if (!event)
-    return bad_parameter(R"(The parameter "task" must be that of an event of )" + in_quotes(asked.name) +
+    return bad_parameter(R"(The parameter "task" must be the token of a task of )" + in_quotes(asked.name) +
                          ".");
   return workflow_call(task_check_request(asked.name, event->from().key(), event->task().ticket()),
                        task_state_answer);
@@ -141,7 +141,7 @@ page_result post_task_outcome(const page_request& asked, const edge_backend& nod
   const auto event = parse_task_token(asked.name, report["task"].get<std::string>());
   if (!event)
     return error_answer(http_error::wrong_field,
-                        R"(The field "task" must be that of an event of )" + in_quotes(asked.name) + ".");
+                        R"(The field "task" must be the token of a task of )" + in_quotes(asked.name) + ".");
   if (report.contains("heartbeat"))
     return send_heartbeat(*event, report["heartbeat"], node);
   if (report.contains("deferred"))
