@@ -46,7 +46,7 @@ TEST_CASE("the framework gives no further member of a user's class a meaning") {
 TEST_CASE("no further message name is built in") {
   const std::regex name{R"re("quorate\.([\w.]+)")re"};
   CHECK(names_in({"quorate", "runtime/access", "runtime/framework", "runtime/machines"}, name) ==
-        "workflow. workflow.Answer workflow.Cancel workflow.List workflow.Retry "
+        "queue.Wake workflow. workflow.Answer workflow.Cancel workflow.List workflow.Retry "
         "workflow.Show workflow.TaskDone "
         "workflow.Terminate workflow.Wake workflow_wire.Ended workflow_wire.Response");
 }

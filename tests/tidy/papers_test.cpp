@@ -67,8 +67,9 @@ tree tree_of(const fs::path& root) {
                              "tests", "cmake", "docs", ".ci"})
     if (fs::is_directory(root / folder))
       for (const auto& entry : fs::recursive_directory_iterator(root / folder))
-        // Editors leave hidden files behind.
-        if (entry.is_regular_file() && !entry.path().filename().string().starts_with('.'))
+        // Editors leave hidden files behind, and npm its packages.
+        if (entry.is_regular_file() && !entry.path().filename().string().starts_with('.') &&
+            !entry.path().string().contains("/node_modules/"))
           read_file(root, entry.path(), out);
   return out;
 }

@@ -8,7 +8,7 @@
 #include "runtime/framework/host/actor_host.hpp"
 #include "runtime/framework/queues/queue_rows.hpp"
 #include "runtime/state/machine_view.hpp"
-#include "tests/harness/offered_tasks.hpp"
+#include "tests/harness/core/offered_tasks.hpp"
 #include "tests/workflows/program.hpp"
 
 namespace workflows_test {

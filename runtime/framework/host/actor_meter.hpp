@@ -7,9 +7,9 @@
 #include "runtime/framework/replicated/actor_definition.hpp"
 
 #include <algorithm>
+#include <atomic>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <utility>
 #include <vector>
@@ -64,18 +64,18 @@ public:
   using sightings = std::map<std::pair<std::string, std::string>, std::uint64_t>;
 
   void note(const std::string& workflow, const std::string& consumer, std::uint64_t time_ms) {
-    const std::lock_guard lock{mutex_};
-    auto& last_ms = seen_[{workflow, consumer}];
-    last_ms = std::max(last_ms, time_ms);
+    for (auto before = seen_.load();;) {
+      auto after = std::make_shared<sightings>(*before);
+      auto& last_ms = (*after)[{workflow, consumer}];
+      last_ms = std::max(last_ms, time_ms);
+      if (seen_.compare_exchange_weak(before, std::move(after)))
+        return;
+    }
   }
-  [[nodiscard]] sightings seen() const {
-    const std::lock_guard lock{mutex_};
-    return seen_;
-  }
+  [[nodiscard]] sightings seen() const { return *seen_.load(); }
 
 private:
-  mutable std::mutex mutex_;
-  sightings seen_;
+  std::atomic<std::shared_ptr<const sightings>> seen_ = std::make_shared<const sightings>();
 };
 
 struct actor_meters {

@@ -2,7 +2,7 @@
 // The actors of the model of splits. Their handlers report to an audit, which is safe because each group has one replica.
 #pragma once
 
-#include "tests/harness/offered_tasks.hpp"
+#include "tests/harness/core/offered_tasks.hpp"
 #include "tests/runtime/machines/split_group.hpp"
 
 #include <array>

@@ -68,7 +68,7 @@ public:
     else if (note.what == fact::reported && note.number == static_cast<std::int64_t>(lot_step::task))
       has_failed_ = has_failed_ || (note.id == attempt_ && note.how == outcome::failed);
     else if (note.what == fact::closed)
-      is_cancelled_ = true;
+      cancelled_ms_ = cancelled_ms_.value_or(note.time_ms);
     // The turn that has run the function has looked at the time too. A late one may spare the attempt.
     if (note.what < fact::started && is_overdue &&
         std::cmp_less_equal(note.time_ms - last_ms_.value_or(0) - heartbeat_timeout.count(),
@@ -82,17 +82,18 @@ private:
       result_.fail("heartbeats", label(note) + " keeps an attempt that has ended");
     if (note.other != progress_)
       result_.fail("heartbeats", label(note) + " follows a check without the last progress");
-    if (is_cancelled_ != (note.how == outcome::cancelled))
+    if (cancelled_ms_.has_value() != (note.how == outcome::cancelled))
       result_.fail("cancelled steps", label(note) + " has got the wrong news of a cancellation");
     progress_ = std::to_string(note.value);
     last_ms_ = note.time_ms;
   }
 
   void offered(const dated_note& note, bool is_overdue) {
+    // An offer is noted at the end of its turn, which may have cancelled the task since.
+    if (cancelled_ms_ && note.time_ms != *cancelled_ms_)
+      result_.fail("cancelled steps", label(note) + " repeats a cancelled task");
     if (note.number > 0 && !has_failed_ && !is_overdue)
       result_.fail("heartbeats", label(note) + " repeats a task whose attempt is alive");
-    if (is_cancelled_)
-      result_.fail("cancelled steps", label(note) + " repeats a cancelled task");
     attempt_ = note.number;
     last_ms_.reset();
     has_failed_ = is_expired_ = false;
@@ -104,7 +105,7 @@ private:
   std::string progress_;
   bool has_failed_ = false;
   bool is_expired_ = false;
-  bool is_cancelled_ = false;
+  std::optional<std::int64_t> cancelled_ms_;
 };
 
 /// The function sees the successful steps and the bids in the order of their arrival.

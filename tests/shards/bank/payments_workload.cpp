@@ -9,7 +9,7 @@
 #include "runtime/shards/shard_scope.hpp"
 #include "runtime/state/machine_view.hpp"
 #include "runtime/state/store_keys.hpp"
-#include "tests/harness/offered_tasks.hpp"
+#include "tests/harness/core/offered_tasks.hpp"
 #include "tests/shards/bank/auctions_audit.hpp"
 #include "tests/shards/bank/auctions_workload.hpp"
 #include "tests/shards/bank/errands.hpp"
