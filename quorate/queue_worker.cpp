@@ -37,8 +37,9 @@ public:
       : caf::event_based_actor(config), consumer_(std::move(consumer)), worker_(std::move(worker)),
         link_(*this, consumer_.connection, consumer_.keyspace_to_find.value()),
         claims_(*this, link_, consumer_, std::move(queue),
-                {[this] { return free_slots(); }, [this](queue_wire::Task task) { check(task.event()); },
-                 [this] { consume_events(); }, [this](const failure& why) { fail(to_error(why)); }}) {
+                {[this] { return free_slots(); },
+                 [this](const queue_wire::Task& task) { check(task.event()); }, [this] { consume_events(); },
+                 [this](const failure& why) { fail(to_error(why)); }}) {
     consumer_.receiver = nullptr;
   }
 
@@ -101,7 +102,7 @@ private:
 
   /// Returns a function that calls `action` with the attempt and its own arguments, if that is still at its present stage.
   template <class Action>
-  [[nodiscard]] auto at_same_stage(const attempt& task, Action action) {
+  [[nodiscard]] auto at_same_stage(const attempt& task, const Action& action) {
     return [this, claim = task.ticket.claim(), at = task.at, action](const auto&... arguments) {
       if (const auto found = attempts_.find(claim); found != attempts_.end() && found->second.at == at)
         action(found->second, arguments...);
@@ -109,9 +110,9 @@ private:
   }
 
   template <class Action>
-  void set_alarm(attempt& task, duration delay, Action action) {
+  void set_alarm(attempt& task, duration delay, const Action& action) {
     task.alarm.dispose();
-    task.alarm = run_delayed(delay, [this, run = at_same_stage(task, std::move(action))] {
+    task.alarm = run_delayed(delay, [this, run = at_same_stage(task, action)] {
       run();
       update();
     });
@@ -250,9 +251,8 @@ private:
     request.is_idempotent = worker_.pool.is_idempotent;
     request.stop = task.withdrawal.get_token();
     link_.submit(std::move(request), [take = result_taker(task)](const backend::response& response) {
-      std::string body{response.body.view()};
-      take(response.code == errc::ok ? caf::expected<std::string>{std::move(body)}
-                                     : to_error({response.code, body}));
+      const std::string body{response.body.view()};
+      take(response.code == errc::ok ? caf::expected<std::string>{body} : to_error({response.code, body}));
     });
     set_alarm(task, start_patience, [this](attempt& slow) {
       slow.withdrawal.request_stop();

@@ -48,7 +48,8 @@ std::string queue_state_text(const json& queue) {
 std::string queue_limits_text(const json& queue) {
   std::string text;
   for (const std::string option : queue_limit_options)
-    if (const auto value = limit_text(queue, option); value != "none" && (option != "waiting-max" || queue.value("full", false)))
+    if (const auto value = limit_text(queue, option);
+        value != "none" && (option != "waiting-max" || queue.value("full", false)))
       text.append(text.empty() ? "" : " ").append(option).append("=").append(value);
   return text.empty() ? "-" : text;
 }

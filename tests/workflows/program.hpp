@@ -176,7 +176,8 @@ struct office {
 
 using square_handler = std::function<caf::result<std::int64_t>(const Square&, const quorate::event_info&)>;
 
-inline void serve_squares(office& o, const square_handler& handle, quorate::consumer_options options = {},
+inline void serve_squares(office& o, const square_handler& handle,
+                          const quorate::consumer_options& options = {},
                           const std::string& consumer = "squarer") {
   const auto worker = o.cluster.system().spawn([handle]() -> caf::behavior {
     return {[handle](const Square& task, const quorate::event_info& info) { return handle(task, info); },

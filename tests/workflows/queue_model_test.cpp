@@ -332,7 +332,7 @@ private:
       ++seen["stale claims"];
       return std::nullopt;
     }
-    const auto grant = quorate::effect_rows::parse<queue_wire::Grant>(answer.shown);
+    auto grant = quorate::effect_rows::parse<queue_wire::Grant>(answer.shown);
     const auto owner = std::ranges::find(workers_, message.claim().worker(), &model_worker::id);
     auto left = waiting();
     left.insert(left.end(), grant.tasks().begin(), grant.tasks().end());

@@ -14,7 +14,7 @@ namespace workflows_test {
 namespace {
 
 /// The run "GROUP" performs `number` tasks in that group. One whose key ends with "!" is urgent.
-script::function fan_out(quorate::task_options options = {}) {
+script::function fan_out(const quorate::task_options& options = {}) {
   return [options](const Begin& begin, quorate::flow& flow) {
     auto own = options;
     own.group = begin.run;

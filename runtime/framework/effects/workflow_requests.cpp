@@ -82,7 +82,7 @@ bool lists_steps(const workflow_wire::List& list) {
 
 std::optional<std::vector<access_need>> workflow_query_needs(const actor_envelope& query) {
   const std::string actor{query.actor};
-  const std::vector<access_need> all_keys{{access_verb::read, 0, actor + '/', actor + '0'}};
+  std::vector<access_need> all_keys{{access_verb::read, 0, actor + '/', actor + '0'}};
   if (is_query_of_queue(query))
     return all_keys;
   if (const auto show = parsed_query<workflow_wire::Show>(query, workflow_messages::show))
