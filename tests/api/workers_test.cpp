@@ -15,7 +15,7 @@ struct desk {
     caf::response_promise promise;
   };
 
-  desk(branch& b, quorate::consumer_options options, const std::string& name = "bank")
+  desk(branch& b, const quorate::consumer_options& options, const std::string& name = "bank")
       : actor{b.cluster.system().spawn([open = open, replies = replies,
                                         end = end](caf::event_based_actor* self) -> caf::behavior {
           return {[=](const Credit& credit, const quorate::event_info& info) {
@@ -152,7 +152,7 @@ TEST_CASE("an event becomes a dead letter after its last attempt, and the next o
 
 TEST_CASE("a worker that cannot begin is told why") {
   branch b{{.nodes = 1, .shards = 1}};
-  const auto end_of = [&](quorate::consumer_options options, const std::string& name = "bank") {
+  const auto end_of = [&](const quorate::consumer_options& options, const std::string& name = "bank") {
     const desk worker{b, options, name};
     b.cluster.run_for(1s);
     return *worker.end;

@@ -45,7 +45,7 @@ struct shop_of_workflows {
     return caf::actor_cast<caf::actor>(cluster.workflow<store::checkout>(name));
   }
   static void serve_mail(quorate::cluster_access& cluster, const caf::actor& worker,
-                         quorate::consumer_options options) {
+                         const quorate::consumer_options& options) {
     cluster.serve_tasks<store::checkout, mail>(name, "mailer", worker, options);
   }
 };

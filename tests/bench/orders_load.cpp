@@ -21,7 +21,7 @@ struct shop_of_actors {
     return caf::actor_cast<caf::actor>(cluster.actor<book>(name));
   }
   static void serve_mail(quorate::cluster_access& cluster, const caf::actor& worker,
-                         quorate::consumer_options options) {
+                         const quorate::consumer_options& options) {
     cluster.consume_async<book, mail>(name, "mailer", worker, options);
   }
 };

@@ -7,7 +7,7 @@ namespace workflows_test {
 namespace {
 
 /// Cancels its task at a Nudge.
-script::function one_task(quorate::task_options options) {
+script::function one_task(const quorate::task_options& options) {
   return [options](const Begin& begin, quorate::flow& flow) {
     const auto task = flow.start_perform<std::int64_t>(Square{begin.number}, options);
     if (flow.wait_first({task, quorate::flow::signal<Nudge>()}) == 1)
