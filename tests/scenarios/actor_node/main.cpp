@@ -2,15 +2,19 @@
 // A node with replicated actors, for actors_test.py. With BANK_UPGRADED set, it is the program's next release.
 // With BANK_TIMERS set, it has timers and messages between a keyspace and group 0. For POOLS, see pools.hpp,
 // and for WORKFLOWS, workflows.hpp. With BANK_PAYOUTS set, it also has the workflow of the secrecy twins.
+// With SHOP set, it has the programs of shop.hpp, inspection.hpp and WORKFLOWS=haggling, and no probes.
 #include "quorate/messages.hpp"
 #include "quorate/replicate.hpp"
 #include "tests/scenarios/actor_node/bank.pb.h"
 #include "tests/scenarios/actor_node/inspection.hpp"
 #include "tests/scenarios/actor_node/pools.hpp"
+#include "tests/scenarios/actor_node/shop.hpp"
 #include "tests/scenarios/actor_node/workflows.hpp"
 #include <quorate/process.hpp>
 
+#include <algorithm>
 #include <cstdlib>
+#include <iterator>
 
 struct Reminded {
   std::string account;
@@ -126,10 +130,14 @@ int main(int argc, char** argv) {
   if (const auto* mode = std::getenv("POOLS"))
     return pools::run(mode, argc, argv);
   quorate::begin_process();
+  const auto has_shop = std::getenv("SHOP") != nullptr;
+  // Without probes, a crash suspends its message.
+  if (has_shop && std::getenv("QUORATE_PROBE_HELPER") != nullptr)
+    return 1;
   quorate::program_parts parts;
   if (const auto* release = std::getenv("WORKFLOWS"))
     parts.actors = trips::workflows(release);
-  else if (std::getenv("INSPECTION") != nullptr)
+  else if (std::getenv("INSPECTION") != nullptr || has_shop)
     library::add_to(parts);
   else if (std::getenv("BANK_TIMERS") != nullptr)
     parts.actors = {quorate::replicate<savings_in_group_0, Deposit, GetBalance>("bank"),
@@ -145,5 +153,9 @@ int main(int argc, char** argv) {
                     quorate::replicate<accounts<2>, Deposit>("savings")};
   if (std::getenv("BANK_PAYOUTS") != nullptr)
     parts.actors.push_back(quorate::make_workflow<payout>("payout"));
+  if (has_shop) {
+    shop::add_to(parts);
+    std::ranges::move(trips::workflows("haggling"), std::back_inserter(parts.actors));
+  }
   return quorate::run_process(argc, argv, std::move(parts));
 }
