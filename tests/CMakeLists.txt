@@ -103,8 +103,7 @@ add_test(NAME kubelet_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/deploy/run.py" "
 
 # The rules and the dashboard in samples/observe, by Prometheus' own programs; the console, in a browser, on real nodes.
 add_test(NAME observe_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/observe/run.sh")
-add_test(NAME console_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/console/nodes.py" "${PROJECT_BINARY_DIR}"
-  "${CMAKE_CURRENT_SOURCE_DIR}/console/run.sh")
+add_test(NAME console_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/console/run.py" "${PROJECT_BINARY_DIR}")
 add_test(NAME chat_page_test COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/console/chat.py" "${PROJECT_BINARY_DIR}")
 
 # The TypeScript package, installed from its packed file, and samples/render.

@@ -3,14 +3,16 @@
 
 /** @type {[RegExp, string][]} The first match counts, and its group replaces the star. */
 const titles = [
+  [/^DELETE \/keyspaces\/([^/? ]+)\/split/, "split of * cancelled"],
   [/^DELETE \/keyspaces\/([^/? ]+)/, "keyspace * dropped"],
+  [/^POST \/keyspaces\/([^/? ]+)\/split/, "split of * requested"],
   [/^PUT \/keyspaces\/([^/? ]+)/, "keyspace * created or changed"],
   [/^DELETE \/cluster\/nodes\/([^/? ]+)/, "removal of * requested"],
   [/^POST \/cluster\/nodes\/([^/]+)\/cancel_removal/, "removal of * cancelled"],
   [/^POST \/cluster\/nodes\/([^/]+)\/replace/, "replacement of * requested"],
   [/^POST \/cluster\/nodes/, "addition of a node requested"],
   [/^PUT \/cluster\/(members|protocol|level)/, "change of * requested"],
-  [/^PUT \/access\/(user|role)s/, "* created or changed"],
+  [/^(?:PUT|PATCH) \/access\/(user|role)s/, "* created or changed"],
   [/^DELETE \/access\/(user|role|token)s/, "* deleted"],
   [/^POST \/access\/tokens/, "token created"],
   [/^PUT \/access\/mode/, "access mode set"],

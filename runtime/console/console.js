@@ -1,264 +1,190 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The page as a whole: who is logged in, which tab is shown, and one question a second to the node.
-import {html, render, useState} from "./preact-htm.js";
+// The page as a whole: who is logged in, which tabs that user gets, and which of them is shown.
+import {html, render, useEffect, useState} from "./preact-htm.js";
 import {Access} from "./access.js";
-import {Dialog, onDialog} from "./actions.js";
 import {Activity} from "./activity.js";
 import {Actors} from "./actors.js";
-import {Failed, Field, Quiet} from "./controls.js";
+import {Failed, Quiet} from "./controls.js";
 import {Data} from "./data.js";
+import {Dialogs, discardDialogs} from "./dialogs.js";
 import {Entities} from "./entities.js";
+import {Findings} from "./findings.js";
 import {duration} from "./format.js";
 import {Keyspaces} from "./keyspaces.js";
 import {RoundTrips} from "./latency.js";
-import {ask, exchangePassword, loggedIn, logIn, logInByCertificate, logOut, onLoginEnded} from "./node.js";
+import {pollMs, reloadAll, showsLocalReads, useLoaded} from "./loading.js";
+import {Login, Revocation} from "./login.js";
+import {exchangePassword, forgetLogin, loggedIn, onLoginEnded} from "./node.js";
 import {Balancer, Glance, History, Log, Members} from "./panels.js";
+import {currentTab} from "./place.js";
 import {Pools} from "./pools.js";
+import {may, setUser} from "./rights.js";
 import {emptyView, membersOf, takeIn, verdict} from "./state.js";
 import {Workflows} from "./workflows.js";
 
 const every = 1000;
 const silentAfter = 3000;
-const noticeFor = 8000;
-const allTabs = {
-  cluster: "Cluster",
-  keyspaces: "Keyspaces",
-  actors: "Actors",
-  entities: "Entities",
-  workflows: "Workflows",
-  pools: "Pools",
-  data: "Data",
-  access: "Access",
-};
+const rarely = 30_000;
 
-const view = emptyView();
 const page = {
-  me: null, // what GET /access/me says; null: log in first
-  admin: false,
-  grants: [], // of the user's custom roles
-  actors: [], // of the node's program
-  workflows: [], // likewise
-  started: false,
-  problem: "", // why there is a form to log in, or no figures
-  askedAt: 0, // since when the node owes an answer; 0: it owes none
+  logins: 0, // changes when the user logs in or out
+  reason: "", // why there is a form to log in
+  principal: "", // whose drafts the dialogs hold
+  unrevoked: [], // logins that have ended here, but not yet in the cluster
   heardAt: 0,
-  pausedUntil: 0,
-  dialog: null,
-  notice: "",
 };
 
-const isOffered = id =>
-  ({pools: view.hasPools, entities: page.actors.length > 0, workflows: page.workflows.length > 0})[id] ?? true;
-const tabs = () => Object.entries(allTabs).filter(([id]) => isOffered(id));
-const tab = () => tabs().find(([id]) => location.hash.split("?")[0] === `#${id}`)?.[0] ?? "cluster";
-
-function say(notice) {
-  page.notice = notice;
-  clearTimeout(say.timer);
-  say.timer = setTimeout(() => say(""), noticeFor);
+function changeLogin(reason = "") {
+  Object.assign(page, {logins: page.logins + 1, reason});
   draw();
 }
 
-onDialog(dialog => {
-  page.dialog = dialog;
-  draw();
-});
-function closeDialog(result) {
-  page.dialog = typeof result === "object" ? result : null;
-  if (typeof result === "string") say(result);
-  draw();
+function leave() {
+  const login = forgetLogin();
+  if (login?.token) page.unrevoked.push(login);
+  discardDialogs();
+  changeLogin();
 }
 
-onLoginEnded(sentence => {
-  Object.assign(page, {me: null, problem: sentence, dialog: null});
-  Object.assign(view, emptyView());
-  draw();
-});
-
-/** Finds out who we are; without an answer it is asked again. */
-async function enter() {
-  try {
-    const me = await ask("/access/me", {timeout: silentAfter});
-    const unlimited = !me.judged || me.roles?.includes("admin");
-    const grants = unlimited ? [] : await grantsOf(me.roles ?? []);
-    const admin = unlimited || grants.some(g => g.verbs?.includes("admin"));
-    Object.assign(page, {me, admin, grants, pausedUntil: 0, problem: ""});
-    for (const list of ["actors", "workflows"])
-      ask(`/${list}`).then(
-        answer => Object.assign(page, {[list]: answer[list]}),
-        () => {},
-      );
-  } catch (error) {
-    if (error.status !== 401) throw error;
-    page.me = null;
-  }
-  page.started = true;
+/** Every user may ask this, even without a majority, so it also notices a revoked token and a silent node. */
+async function loadUser(read) {
+  const me = await read("/access/me", {timeout: silentAfter});
+  // Not awaited, so that it cannot delay the page.
+  exchangePassword();
+  page.heardAt = Date.now();
+  return me;
 }
 
-/** Hides what would be refused anyway; who may do what is the node's decision. */
-async function grantsOf(mine) {
-  const {roles} = await ask("/access/roles", {timeout: silentAfter}).catch(() => ({roles: []}));
-  return roles.filter(r => mine.includes(r.name)).flatMap(r => r.grants);
+async function loadState(read, view) {
+  const {seq} = view;
+  const answer = await read(`/console/state?since=${seq}`, {timeout: silentAfter});
+  // Another request may have brought the same events meanwhile.
+  if (view.seq === seq && !takeIn(view, answer)) await loadState(read, view);
 }
 
-async function refresh() {
-  page.askedAt ||= Date.now();
-  try {
-    if (!page.me) await enter();
-    // Not awaited, so that it cannot delay the figures. Roles could not be read without a majority either.
-    if (view.cluster?.majority !== false) exchangePassword().then(done => done && enter().catch(() => {}));
-    if (page.me && Date.now() < page.pausedUntil) {
-      page.askedAt = 0;
-      return;
-    }
-    if (page.me && !takeIn(view, await ask(`/console/state?since=${view.seq}`, {timeout: silentAfter})))
-      takeIn(view, await ask("/console/state?since=0", {timeout: silentAfter}));
-    if (page.me) page.problem = "";
-    Object.assign(page, {askedAt: 0, heardAt: Date.now()});
-  } catch (error) {
-    if (error.status === 0) return;
-    // It answers, but not what we want.
-    page.askedAt = 0;
-    // Each refusal is a line in the audit log, and a user who may only read keys would cause one per second.
-    if (error.status === 403) page.pausedUntil = Date.now() + 60_000;
-    if (error.status !== 401) page.problem = error.message;
-    // Nobody had to log in until now.
-    else if (page.me) Object.assign(page, {me: null, problem: "Log in to continue."});
-  }
-}
-
-/** One question at a time, and none while nobody looks. */
-async function run() {
-  for (;;) {
-    const begun = Date.now();
-    if (!document.hidden && (page.me || !page.started || page.askedAt)) await refresh();
-    draw();
-    await new Promise(done => {
-      setTimeout(done, Math.max(100, every - (Date.now() - begun)));
-      run.now = done;
-    });
-  }
-}
-
-document.addEventListener("visibilitychange", () => {
-  // What was not asked was not left unanswered.
-  page.askedAt = 0;
-  if (!document.hidden) run.now?.();
-});
-addEventListener("hashchange", () => draw());
-// A question that hangs must not keep the banner away.
-setInterval(() => page.askedAt && draw(), every);
-
-function Login() {
-  const [failed, setFailed] = useState("");
-  const [busy, setBusy] = useState(false);
-  async function attempt(how) {
-    setBusy(true);
-    setFailed("");
-    page.problem = "";
-    try {
-      await how();
-      await enter();
-      if (!page.me) throw new Error("The login has not reached this node yet. Try again.");
-      run.now?.();
-    } catch (error) {
-      setFailed(error.message);
-      setBusy(false);
-    }
-    draw();
-  }
-  function submit(event) {
-    event.preventDefault();
-    const form = new FormData(event.target);
-    attempt(() => logIn(form.get("user"), form.get("password")));
-  }
-  const certificate = () => attempt(logInByCertificate);
-  return html`<main class="login">
-    <form onSubmit=${submit}>
-      <h1>Quorate</h1>
-      <p class="dim">Log in to ${location.host}</p>
-      <${Field} name="user" label="User" required autofocus autocomplete="username" autocapitalize="none" />
-      <${Field} name="password" label="Password" type="password" required autocomplete="current-password" />
-      <${Failed} text=${failed || page.problem} />
-      <button class="main" disabled=${busy}>${busy ? "Wait…" : "Log in"}</button>
-      ${location.protocol === "https:" && html`<${Quiet} disabled=${busy} act=${certificate}>Use this browser's certificate<//>`}
-    </form>
-  </main>`;
-}
-
-async function leave() {
-  await logOut();
-  Object.assign(page, {me: null, problem: "", dialog: null});
-  Object.assign(view, emptyView());
-  draw();
-}
-
-function Cluster() {
-  if (!view.cluster) {
-    const look = page.problem ? "failed" : "dim";
-    return html`<section><p class=${look} role="status">${page.problem || "Loading…"}</p></section>`;
-  }
+function Cluster({view, doctor, mayChange}) {
   const members = membersOf(view);
-  const props = {view, members, mayChange: page.admin};
-  return html`<${Glance} ...${props} judged=${verdict(view, members)}/><${Activity} ...${props}/>
-    <${Members} ...${props}/><${History} ...${props}/><${RoundTrips} view=${view}/>
+  const props = {view, members, mayChange};
+  return html`<${Glance} ...${props} judged=${verdict(view, members, doctor.data)}/><${Findings} ...${doctor}/>
+    <${Activity} ...${props}/><${Members} ...${props}/><${History} ...${props}/><${RoundTrips} view=${view}/>
     <div class="pair narrow"><${Balancer} ...${props}/><${Log} ...${props}/></div>`;
 }
 
-const silent = () => page.askedAt > 0 && Date.now() - page.askedAt > silentAfter;
-
-function Banner() {
-  const node = view.cluster?.node ?? location.host;
-  if (silent()) {
-    const age = page.heardAt ? ` The data shown is ${duration(Date.now() - page.heardAt)} old.` : "";
-    const more = " Retrying every second. The other members also serve this console.";
-    return html`<p id="banner" role="alert">${node} is not responding.${age}${more}</p>`;
-  }
-  if (page.problem && view.cluster)
-    return html`<p id="banner" role="alert">${node} returned no new data: ${page.problem}</p>`;
-  return null;
+/** Each has its component, and whether it is offered: undefined until that is known. The first is the default. */
+function tabsFor(view, actors, workflows) {
+  const uses = (service, keyspace) => ["read", "write"].some(verb => may(verb, {service, keyspace}));
+  const usesSome = list => list?.some(({keyspace}) => uses("actors", keyspace));
+  const observed = offered => may("observe") && (view.cluster ? offered : undefined);
+  return [
+    ["Cluster", Cluster, observed(true)],
+    ["Keyspaces", Keyspaces, observed(true)],
+    ["Workflows", Workflows, may("observe") ? workflows && workflows.length > 0 : usesSome(workflows)],
+    ["Actors", Actors, may("observe") ? actors && true : usesSome(actors)],
+    ["Entities", Entities, usesSome(actors)],
+    ["Pools", Pools, observed(view.hasPools)],
+    ["Data", Data, uses("key_value") || may("read", {service: "append_log"})],
+    ["Access", Access, true],
+  ].map(([name, component, offered]) => ({id: name.toLowerCase(), name, component, offered}));
 }
 
-function App() {
-  if (!page.started) return html`<${Banner}/><main><${Cluster}/></main>`;
-  if (!page.me) return html`<${Banner}/><${Login}/>`;
-  const {me, admin, dialog} = page;
-  const link = ([id, name]) => html`<a href="#${id}" aria-current=${id === tab() ? "page" : undefined}>${name}</a>`;
-  const keyspaces = view.cluster ? Keyspaces : Cluster;
-  const pages = {actors: Actors, entities: Entities, workflows: Workflows, pools: Pools, data: Data, access: Access};
-  const shown = {cluster: Cluster, keyspaces, ...pages}[tab()];
+function Banner({node = location.host, silent, failed}) {
+  if (silent) {
+    const age = page.heardAt ? ` The data shown is ${duration(Date.now() - page.heardAt)} old.` : "";
+    const more = " This page keeps trying. The other members also serve this console.";
+    return html`<p id="banner" class="banner" role="alert">${node} is not responding.${age}${more}</p>`;
+  }
+  if (failed) return html`<p id="banner" class="banner" role="alert">${node} returned no new data: ${failed}</p>`;
+  if (!showsLocalReads()) return null;
+  return html`<p id="banner" class="banner warn" role="alert">
+    There is no majority. The data is from the copy at ${node}, and may be stale.
+  </p>`;
+}
+
+const Waiting = ({failed}) =>
+  html`<section>${failed ? html`<${Failed} text=${failed} />` : html`<p class="dim" role="status">Loading…</p>`}</section>`;
+
+/** The tab of the browser says it, too. */
+function drawTitle(name, level) {
+  const colour = {ok: "1a7f4b", warn: "c27803", bad: "c81e1e"}[level] ?? "808080";
+  const circle = `<circle cx='4' cy='4' r='4' fill='%23${colour}'/>`;
+  const icon = `data:image/svg+xml,<svg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 8 8'>${circle}</svg>`;
+  document.querySelector("link[rel=icon]").href = icon;
+  document.title = name ? `${name} – Quorate` : "Quorate";
+}
+
+function Console({user: {data: me, code, failed}}) {
+  const [view] = useState(emptyView);
+  const observes = may("observe");
+  const state = useLoaded(async read => observes && loadState(read, view), [], observes ? every : 0);
+  const [actors, workflows] = ["actors", "workflows"].map(list =>
+    useLoaded(async read => (await read(`/${list}`))[list], [], rarely),
+  );
+  const lists = {actors: actors.data, workflows: workflows.data};
+  const tabs = tabsFor(view, lists.actors, lists.workflows);
+  const wanted = tabs.find(({id}) => id === currentTab());
+  const tab = wanted ?? tabs.find(({offered}) => offered !== false);
+  // Links within a tab are made from the URL, so it must name the tab.
+  useEffect(() => void (!wanted && tab.offered && location.replace(`#${tab.id}`)));
+  const pace = tab.id === "cluster" ? pollMs : rarely;
+  const report = useLoaded(async read => (observes ? read("/doctor", {timeout: rarely}) : undefined), [pace], pace);
+  const doctor = {...report, data: report.data ?? report.previous};
+
+  const silent = code === "silent";
+  const level = silent ? "bad" : view.cluster && verdict(view, membersOf(view), doctor.data).level;
+  useEffect(() => {
+    drawTitle(view.cluster?.name, level);
+    return () => drawTitle();
+  }, [view.cluster?.name, level]);
+  const link = ({id, name}) => html`<a href="#${id}" aria-current=${id === tab.id ? "page" : undefined}>${name}</a>`;
+  const absent = `The tab ${tab.name} is not available: your roles do not allow it, or this program has nothing for it.`;
+  const problem = tab.offered === false ? absent : (state.failed ?? actors.failed ?? workflows.failed);
   return html`
     <header class="top">
       <h1>${view.cluster?.name ?? "Quorate"}</h1>
-      <nav aria-label="Pages">${tabs().map(link)}</nav>
+      <nav aria-label="Pages">${tabs.filter(({offered}) => offered).map(link)}</nav>
       <p>
         ${me.judged ? me.principal.replace("user/", "") : "open access"}
         ${loggedIn() && html` <${Quiet} act=${leave}>Log out<//>`}
       </p>
     </header>
-    <${Banner} />
-    <main class=${silent() ? "stale" : ""}>
-      <${shown} view=${view} me=${me} grants=${page.grants} mayChange=${admin} actors=${page.actors} workflows=${page.workflows} />
+    <${Banner} node=${view.cluster?.node} silent=${silent} failed=${failed ?? state.failed} />
+    <main class=${silent ? "stale" : ""}>
+      ${
+        tab.offered && wanted
+          ? html`<${tab.component} ...${{view, me, doctor, ...lists}} mayChange=${may("admin")} />`
+          : html`<${Waiting} failed=${problem} />`
+      }
     </main>
-    <p id="notice" role="status">${page.notice}</p>
-    ${dialog && html`<${Dialog} key=${dialog.id ?? dialog.title} ...${dialog} close=${closeDialog} />`}
   `;
 }
 
-/** The tab of the browser says it, too. */
-function drawTitle() {
-  const level = silent() ? "bad" : view.cluster ? verdict(view, membersOf(view)).level : "";
-  const colour = {ok: "1a7f4b", warn: "c27803", bad: "c81e1e"}[level] ?? "808080";
-  const circle = `<circle cx='4' cy='4' r='4' fill='%23${colour}'/>`;
-  const icon = `data:image/svg+xml,<svg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 8 8'>${circle}</svg>`;
-  const link = document.querySelector("link[rel=icon]");
-  if (link.getAttribute("href") !== icon) link.href = icon;
-  document.title = view.cluster ? `${view.cluster.name} – Quorate` : "Quorate";
+function App() {
+  const user = useLoaded(loadUser, [page.logins], pollMs);
+  const {data: me, code, failed} = user;
+  setUser(me ?? null);
+  if (me && me.principal !== page.principal) {
+    page.principal = me.principal;
+    discardDialogs();
+  }
+  const revocation = login => {
+    const revoked = () => {
+      page.unrevoked = page.unrevoked.filter(other => other !== login);
+      draw();
+    };
+    return html`<${Revocation} key=${login.number} ...${{login, revoked}} />`;
+  };
+  const outside = ["unauthenticated", "wrong_credentials", "forbidden"].includes(code)
+    ? html`<${Login} reason=${page.reason} entered=${() => changeLogin()} />`
+    : html`<${Banner} silent=${code === "silent"} failed=${failed} /><main><${Waiting} /></main>`;
+  // With other rights, every view starts again, including those that were refused.
+  return html`${page.unrevoked.map(revocation)}
+    <div>${me ? html`<${Console} key=${JSON.stringify([me.judged, me.roles, me.grants])} user=${user} />` : outside}</div>
+    <${Dialogs} suspended=${!me} />`;
 }
 
-function draw() {
-  drawTitle();
-  render(html`<${App}/>`, document.getElementById("app"));
-}
+const draw = () => render(html`<${App}/>`, document.getElementById("app"));
 
-run();
+onLoginEnded(changeLogin);
+addEventListener("hashchange", draw);
+document.addEventListener("visibilitychange", () => document.hidden || reloadAll());
+draw();

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The buttons, fields and tables that all tabs share.
 import {html} from "./preact-htm.js";
-import {cut} from "./format.js";
 
 /** A button that looks like a word. `label` names it where its own words do not say enough. */
 export const Quiet = ({act, label, children, ...rest}) =>
@@ -12,10 +11,10 @@ export const Field = ({label, ...field}) =>
   html`<label><span>${label}</span><input autocomplete="off" spellcheck=${false} ...${field} /></label>`;
 
 /** \param options [[value, text]] */
-export const Select = ({label, name, options, now}) =>
+export const Select = ({label, options, now, ...select}) =>
   html`<label>
     <span>${label}</span>
-    <select name=${name}>
+    <select ...${select}>
       ${options.map(([value, text = value]) => html`<option value=${value} selected=${value === now}>${text}</option>`)}
     </select>
   </label>`;
@@ -23,7 +22,7 @@ export const Select = ({label, name, options, now}) =>
 /** A box or a circle to tick, with its name behind it. */
 export const Tick = ({type = "checkbox", name, value, checked, title, text}) =>
   html`<label class="choice">
-    <input type=${type} name=${name} value=${value} checked=${checked} autofocus=${checked} />
+    <input type=${type} name=${name} value=${value} defaultChecked=${checked} autofocus=${checked && type === "radio"} />
     <span><b>${title}</b> <small>${text}</small></span>
   </label>`;
 
@@ -56,10 +55,16 @@ export const Pager = ({from, next, go}) => html`<p>
 const unfoldedMax = 300;
 
 /**
- * A text of which only the beginning is shown, until it is clicked.
+ * A key or a name in full, on as many lines as it needs.
+ * @param {{text: string}} props
+ */
+export const Whole = ({text}) => html`<span class="whole">${text}</span>`;
+
+/**
+ * A text of which only the beginning and the end are shown, until it is clicked.
  * @param {{text: string}} props
  */
 export const Folded = ({text}) =>
   text.length <= unfoldedMax
     ? text
-    : html`<details><summary>${cut(text, unfoldedMax / 2)}</summary><pre tabindex="0">${text}</pre></details>`;
+    : html`<details><summary>${text.slice(0, unfoldedMax / 2)}…${text.slice(-unfoldedMax / 6)}</summary><pre tabindex="0">${text}</pre></details>`;

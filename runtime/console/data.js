@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The tab "Data": keys and the log.
-import {html, useState} from "./preact-htm.js";
-import {Failed, Field, Table} from "./controls.js";
-import {cut, number} from "./format.js";
+import {html} from "./preact-htm.js";
+import {Failed, Field, Folded, Table} from "./controls.js";
+import {number} from "./format.js";
 import {Keys} from "./keys.js";
-import {useLoaded} from "./loading.js";
-import {ask} from "./node.js";
+import {reloadAll, useLoaded} from "./loading.js";
+import {go, place} from "./place.js";
+import {may} from "./rights.js";
 
 const page = 50;
 
@@ -19,20 +20,18 @@ function entriesOf(text) {
 }
 
 function Entries({local}) {
-  const [wanted, setWanted] = useState({from: "", reloads: 0});
-  const show = from => setWanted({from, reloads: wanted.reloads + 1});
-  async function get(fields) {
-    const query = new URLSearchParams({...fields, ...(local && {consistency: "local"})});
-    return entriesOf(await (await ask(`/log?${query}`, {raw: true})).text());
-  }
-  const list = useLoaded(async () => {
-    let {from} = wanted;
+  const wanted = place().index ?? "";
+  const show = index => (`${index}` === wanted ? reloadAll() : go({index}));
+  const list = useLoaded(async read => {
+    const get = fields =>
+      read(`/log?${new URLSearchParams({...fields, ...(local && {consistency: "local"})})}`, {parse: entriesOf});
+    let from = wanted;
     if (from === "") {
       const {first, end} = await get({limit: 1});
       from = Math.max(first, end - page);
     }
     return {...(await get({from, limit: page})), from: Number(from)};
-  }, [wanted.reloads, local]);
+  }, [wanted, local]);
   function submit(event) {
     event.preventDefault();
     show(new FormData(event.target).get("from").trim());
@@ -40,14 +39,14 @@ function Entries({local}) {
   const row = e =>
     html`<tr key=${e.index}>
       <th scope="row">${number(e.index)}</th>
-      <td class="left">${cut(e.key, 200)}</td>
-      <td class="left value">${cut(e.value, 2000)}</td>
+      <td class="left"><${Folded} text=${e.key} /></td>
+      <td class="left value"><${Folded} text=${e.value} /></td>
     </tr>`;
   const {entries, first, end, next, from} = list.data ?? {};
   return html`<section aria-labelledby="entries">
     <h2 id="entries">Log</h2>
     <form class="ask" onSubmit=${submit}>
-      <${Field} name="from" label="From index" inputmode="numeric" pattern="[0-9]*" placeholder="latest" />
+      <${Field} key=${wanted} defaultValue=${wanted} name="from" label="From index" inputmode="numeric" pattern="[0-9]*" placeholder="latest" />
       <button class="main">Show</button>
     </form>
     <${Failed} text=${list.failed} />
@@ -63,15 +62,14 @@ function Entries({local}) {
   </section>`;
 }
 
-export function Data({view, grants}) {
-  const [chosen, choose] = useState(false);
-  const forced = view.cluster?.majority === false;
-  const local = chosen || forced;
+export function Data({view}) {
+  const local = place().reads === "local";
   const keyspaces = view.cluster && view.keyspaces.filter(k => k.machine !== "append_log").map(k => k.name);
-  const note = forced ? "There is no majority, so the data may be stale." : "may be stale; work without a majority";
+  const hasKeys = ["read", "write"].some(verb => may(verb, {service: "key_value"}));
+  const hasLog = may("read", {keyspace: "", service: "append_log", allKeys: true});
   return html`<label class="choice" id="local">
-      <input type="checkbox" checked=${local} disabled=${forced} onChange=${e => choose(e.target.checked)} />
-      <span><b>Local reads</b> <small class=${forced ? "bad" : ""}>${note}</small></span>
+      <input type="checkbox" checked=${local} onChange=${e => go({reads: e.target.checked && "local"})} />
+      <span><b>Local reads</b> <small>from this node's copy, which may be stale</small></span>
     </label>
-    <${Keys} ...${{keyspaces, grants, local}} /><${Entries} local=${local} />`;
+    ${hasKeys && html`<${Keys} ...${{keyspaces, local}} />`} ${hasLog && html`<${Entries} local=${local} />`}`;
 }

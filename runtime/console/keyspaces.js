@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The tab "Keyspaces": which node holds which shard, and which shards move, sleep or are unavailable.
 // @ts-expect-error The build fetches this module.
-import {html, useState} from "./preact-htm.js";
+import {html} from "./preact-htm.js";
 import {Progress, transfersOf} from "./activity.js";
 import {Quiet, Table} from "./controls.js";
 import {bytes, number, plural} from "./format.js";
-import {linkTo} from "./keys.js";
+import {linkTo, place, useRevealed} from "./place.js";
 import {impairedOf, placementOf, totalOf} from "./placement.js";
+import {may} from "./rights.js";
 
 /** @typedef {import("./placement.js").Cluster} Cluster */
 /** @typedef {import("./placement.js").Keyspace} Keyspace */
@@ -40,6 +41,15 @@ const shapes = {
   degraded: [1, 8],
   unavailable: [0, 10],
 };
+
+/**
+ * The URL has the selection and the list of one keyspace.
+ * @param {string} name
+ */
+const placeIn = name => (place().keyspace === name ? place() : {});
+
+/** @type {(keyspace: string, fields: import("./place.js").Fields) => void} */
+const goIn = (keyspace, fields) => location.assign(linkTo("keyspaces", {keyspace, ...fields}));
 
 /**
  * One cell per shard. It has one path per state, so that its size in the DOM does not depend on the shards.
@@ -172,7 +182,10 @@ function detailOf(shard, {nodes, local}) {
  *          choose: (shard: number) => void}} props
  */
 function ShardList({keyspace: {name, shards}, placement, transfers, chosen, choose}) {
-  const [{all, page}, setList] = useState({all: false, page: 0});
+  const all = placeIn(name).list === "all";
+  const page = (Math.trunc(Number(placeIn(name).page)) || 1) - 1;
+  /** @param {{all: boolean, page: number}} list */
+  const setList = list => goIn(name, {list: list.all && "all", page: list.page > 0 && list.page + 1});
   /** @param {Shard} shard */
   const stateOf = shard => placement.states[shard.shard];
   const unstable = shards
@@ -221,7 +234,7 @@ function Totals({keyspace: {name, machine, shards}}) {
     <span><b>${number(totalOf(shards, "keys"))}</b> keys</span>
     <span><b>${number(totalOf(shards, "writes_per_second"))}</b> writes/s</span>
     ${unknown > 0 && html`<span class="dim">no figures for ${plural(unknown, "shard")}</span>`}
-    ${machine !== "append_log" && html`<a href=${linkTo({keyspace: name})}>Browse keys</a>`}
+    ${machine !== "append_log" && may("read", {keyspace: name}) && html`<a href=${linkTo("data", {keyspace: name})}>Browse keys</a>`}
   </p>`;
 }
 
@@ -240,8 +253,10 @@ function SplitNote({keyspace: {split, split_refusal, parents_kept_for}}) {
 
 /** @param {{keyspace: Keyspace, cluster: Cluster, transfers: Transfer[]}} props */
 function KeyspaceCard({keyspace, cluster, transfers}) {
-  const [selection, select] = useState(-1);
   const {name, machine, protocol, replicas, dropping, shards} = keyspace;
+  const selection = shards.findIndex(({shard}) => `${shard}` === placeIn(name).shard);
+  const named = place().keyspace === name;
+  const card = useRevealed(named);
   const placement = placementOf(keyspace, cluster);
   const worst = Object.entries(levels).find(([state]) => placement.states.some(one => one === state));
   const calm = keyspace.split ? "splitting" : "stable";
@@ -250,11 +265,10 @@ function KeyspaceCard({keyspace, cluster, transfers}) {
   const shared = {
     placement,
     self: cluster.node,
-    // The keyspace may have been created again with fewer shards.
-    chosen: selection < shards.length ? selection : -1,
-    choose: (/** @type {number} */ shard) => select(shard === selection ? -1 : shard),
+    chosen: selection,
+    choose: (/** @type {number} */ shard) => goIn(name, {...placeIn(name), shard: shard !== selection && shard}),
   };
-  return html`<section class="keyspace" data-keyspace=${name} aria-label="Keyspace ${name}">
+  return html`<section class="keyspace" ref=${named ? card : undefined} data-keyspace=${name} aria-label="Keyspace ${name}">
     <header>
       <h2>
         ${`${name} `}

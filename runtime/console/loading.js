@@ -1,59 +1,107 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Loads data for a component.
+// Loads data for a component, keeps it fresh, and recovers from errors.
 // @ts-expect-error The build fetches this module.
 import {useEffect, useState} from "./preact-htm.js";
 import {parseExcept} from "./exact_json.js";
-import {ask} from "./node.js";
+import {ask, Refused} from "./node.js";
 
-const pollMs = 2000;
+/** @typedef {typeof ask} Read */
 
 /**
- * Calls `load` whenever `inputs` change. The result is empty meanwhile, and never belongs to earlier inputs.
  * @template T
- * @param {() => Promise<T>} load
- * @param {(string | number | boolean)[]} inputs
- * @returns {{data?: T, failed?: string}}
+ * @typedef {object} Loaded
+ * @property {T} [data] belongs to the current inputs; it stays while the node or the majority is unavailable
+ * @property {T} [previous] the data of earlier inputs, until the first response for the current ones
+ * @property {string} [failed] the message of the last attempt's error
+ * @property {string} [code] the node's name for that error
  */
-export function useLoaded(load, inputs) {
+
+export const pollMs = 2000;
+
+/** @type {Set<{load: () => void, local: boolean}>} */
+const loaders = new Set();
+
+/** Makes every component read its data again. Dialogs do so after each request. */
+export function reloadAll() {
+  for (const loader of loaders) loader.load();
+}
+
+/** Whether some data on the page is from this node's copy, because no majority was reachable. */
+export const showsLocalReads = () => [...loaders].some(loader => loader.local);
+
+/**
+ * Returns an `ask` that falls back to a local read, and then calls `fellBack`.
+ * @type {(fellBack: () => void) => Read}
+ */
+const readerFor = fellBack => (path, options) =>
+  ask(path, options).catch(async error => {
+    if (error.code !== "no_quorum") throw error;
+    const local = `${path}${path.includes("?") ? "&" : "?"}consistency=local`;
+    const data = await ask(local, options).catch(second => Promise.reject(second.status === 404 ? second : error));
+    fellBack();
+    return data;
+  });
+
+/**
+ * Calls `load` when `inputs` change, after each dialog, and again after an error or a local read. A request that
+ * lacks permission is not repeated, because each refusal is audited. Nothing is repeated while the browser's tab is hidden.
+ * @template T
+ * @param {(read: Read) => Promise<T>} load
+ * @param {unknown[]} inputs
+ * @param {number} [everyMs] also calls it at this interval
+ * @returns {Loaded<T>}
+ */
+export function useLoaded(load, inputs, everyMs) {
   const id = JSON.stringify(inputs);
   const [result, setResult] = useState({});
   useEffect(() => {
-    let wanted = true;
-    load().then(
-      data => wanted && setResult({id, data}),
-      error => wanted && setResult({id, failed: error.message}),
-    );
+    const loader = {load: attempt, local: false};
+    let [attempts, timer] = [0, 0];
+    async function attempt() {
+      const own = ++attempts;
+      clearTimeout(timer);
+      let local = false;
+      /** @type {{data?: T, error?: Error}} */
+      const {data, error} = await load(readerFor(() => (local = true))).then(
+        data => ({data}),
+        error => ({error}),
+      );
+      if (own !== attempts || !loaders.has(loader)) return;
+      const {status, code} = error instanceof Refused ? error : {status: undefined, code: undefined};
+      const passes = status !== undefined && (status === 0 || status === 429 || status >= 500);
+      if (!passes) loader.local = local;
+      setResult((/** @type {{id: string, data?: T}} */ last) => ({
+        id,
+        data: passes && last.id === id ? last.data : data,
+        failed: error?.message,
+        code,
+      }));
+      const delay = error || local ? pollMs : everyMs;
+      if (status === 401 || status === 403) loaders.delete(loader);
+      else if (delay) schedule(delay);
+    }
+    /** @param {number} delay */
+    function schedule(delay) {
+      timer = setTimeout(() => (document.hidden ? schedule(pollMs) : attempt()), delay);
+    }
+    loaders.add(loader);
+    attempt();
     return () => {
-      wanted = false;
+      loaders.delete(loader);
+      clearTimeout(timer);
     };
   }, [id]);
-  return result.id === id ? result : {};
+  return result.id === id ? result : {previous: result.data};
 }
 
 /**
- * Requests `path` repeatedly. A refused user is not asked again, because each refusal is audited.
- * @param {string} path
+ * Requests `path` repeatedly.
+ * @template T
+ * @param {string | null} path null requests nothing
  * @param {string[]} exactFields remain JSON text; see `parseExcept`
+ * @returns {Loaded<T>}
  */
-export function usePolled(path, exactFields = []) {
-  const [got, setGot] = useState({});
-  useEffect(() => {
-    let shown = true;
-    async function poll() {
-      try {
-        const text = document.hidden ? null : await (await ask(path, {raw: true})).text();
-        if (shown && text) setGot({path, answer: parseExcept(text, exactFields)});
-      } catch (error) {
-        const {message, status, code} = /** @type {Error & {status: number, code?: string}} */ (error);
-        if (shown) setGot({path, problem: message, code});
-        if (status === 403) return;
-      }
-      setTimeout(() => shown && poll(), pollMs);
-    }
-    poll();
-    return () => {
-      shown = false;
-    };
-  }, [path]);
-  return got.path === path ? got : {};
+export function usePolled(path, exactFields = [], everyMs = pollMs) {
+  const parse = (/** @type {string} */ text) => parseExcept(text, exactFields);
+  return useLoaded(async read => (path === null ? undefined : read(path, {parse})), [path], path === null ? 0 : everyMs);
 }

@@ -10,7 +10,8 @@ let whenEnded = () => {};
 export class Refused extends Error {
   constructor(status, code, message) {
     super(message);
-    Object.assign(this, {status, code});
+    this.status = status;
+    this.code = code;
   }
 }
 
@@ -30,14 +31,14 @@ function keep(made) {
 }
 
 /**
- * \returns the answer's JSON, or with `raw` the response itself
+ * \returns the response's text as `parse` reads it, by default as JSON
  * \throws Refused
  *
  * The token goes in a header, never in a cookie, so no other site can use it. `credentials: "omit"` also keeps the
  * browser's own password window away, which a 401 with "Basic" would open.
  */
 export async function ask(path, options = {}) {
-  const {method = "GET", body, raw = false, timeout = 10_000, credentials = "omit", as: sent = login} = options;
+  const {method = "GET", body, parse = JSON.parse, raw = false, timeout = 10_000, credentials = "omit", as: sent = login} = options;
   let response;
   try {
     response = await fetch(path, {
@@ -54,12 +55,13 @@ export async function ask(path, options = {}) {
       body: typeof body === "object" ? JSON.stringify(body) : body,
       signal: AbortSignal.timeout(timeout),
     });
-    if (response.ok) return raw ? response : await response.json();
+    if (response.ok) return raw ? response : parse(await response.text());
   } catch {
     throw new Refused(0, "silent", "The node is not responding.");
   }
   const told = await response.json().catch(() => ({}));
-  if (response.status === 401 && sent && sent === login) {
+  // A wrong current password in the form that changes it says nothing about the token.
+  if (response.status === 401 && sent && sent === login && !(sent.token && told.error === "wrong_credentials")) {
     keep(null);
     whenEnded("Your session has expired or was revoked. Log in again.");
   }
@@ -84,15 +86,13 @@ export async function logIn(user, password) {
 
 let nextExchangeAt = 0;
 
-/** Tries to replace a remembered password with a token, at most every 10 s. \returns whether it did */
+/** Tries to replace a remembered password with a token, at most every 10 s. */
 export async function exchangePassword() {
   const held = login;
-  if (!held?.password || performance.now() < nextExchangeAt) return false;
+  if (!held?.password || performance.now() < nextExchangeAt) return;
   nextExchangeAt = performance.now() + 10_000;
   const made = await tokenFor(held).catch(() => null);
-  if (!made || login !== held) return false;
-  keep(made);
-  return true;
+  if (made && login === held) keep(made);
 }
 
 /** The browser shows its certificate for this one request only; from then on there is a token. */
@@ -102,9 +102,17 @@ export async function logInByCertificate() {
   keep({token, number});
 }
 
-/** Forgets the token, and has the node forget it, too, where it answers. */
-export async function logOut() {
-  const {number} = login ?? {};
-  if (number !== undefined) await ask(`/access/tokens/${number}`, {method: "DELETE", timeout: 3000}).catch(() => {});
+/** Forgets all that the browser has of this session. \returns the login, whose token remains valid until `revoke` */
+export function forgetLogin() {
+  const held = login;
   keep(null);
+  sessionStorage.clear();
+  return held;
+}
+
+/** \throws Refused unless the token is now invalid */
+export async function revoke(held) {
+  await ask(`/access/tokens/${held.number}`, {method: "DELETE", as: held}).catch(error => {
+    if (error.status !== 401 && error.code !== "no_such_token") throw error;
+  });
 }

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What the tab "Cluster" shows.
-import {html, useLayoutEffect, useRef, useState} from "./preact-htm.js";
+import {html, useLayoutEffect, useRef} from "./preact-htm.js";
 import {Chart, colourOf} from "./charts.js";
 import {actions} from "./actions.js";
 import {Quiet} from "./controls.js";
 import {describeChange} from "./changes.js";
 import {bytes, clock, duration, latency, millis, number, plural} from "./format.js";
+import {go, place as urlFields, useRevealed} from "./place.js";
 import {totalOf} from "./placement.js";
 import {absences, freshForMs, happenings, isLow, longestGap, span} from "./state.js";
 
@@ -34,6 +35,7 @@ const kinds = {
   snapshot: ["snapshot", "info", "the node fetched the whole state, since it was far behind"],
   epoch: ["new epoch", "info", "members or protocol have changed"],
   admin: ["settings changed", "info", "an administrator changed a setting"],
+  split: ["split", "info", "a keyspace has a new number of shards"],
   certificate: ["certificate", "warn", "a certificate expires soon or was replaced"],
   quarantine: ["quarantine", "bad", "the node's state differs from the majority's"],
 };
@@ -43,7 +45,7 @@ const kindOf = what => kinds[what] ?? [what, "quiet", ""];
 const Name = ({place, children}) =>
   html`<span class="name"><i class="dot" style=${{background: `var(${colourOf(place)})`}}></i>${children}</span>`;
 
-export function Glance({view, members, judged: {level, title, text}, mayChange}) {
+export function Glance({view, members, judged: {level, title, text, counts}, mayChange}) {
   const {cluster} = view;
   const last = view.samples.at(-1) ?? {};
   const total = Object.values(last.writes ?? {}).reduce((sum, n) => sum + n, 0);
@@ -63,6 +65,7 @@ export function Glance({view, members, judged: {level, title, text}, mayChange})
       <i class="sign" aria-hidden="true">${signs[level]}</i>
       <div>
         <h2 id="verdict">${title}</h2>
+        ${counts.length > 0 && html`<p class="counts">${counts.map(({text, href}) => html`<a href=${href}>${text}</a>`)}</p>`}
         <p>${text}</p>
         <p class="dim">
           ${`${cluster.protocol}, epoch ${cluster.epoch}, as seen by ${cluster.node} `}
@@ -146,10 +149,10 @@ function Cell({column: [name, of, live], m}) {
 }
 
 export function Members({view, members, mayChange}) {
-  const [group, setGroup] = useState("Overview");
-  const [all, setAll] = useState(false);
+  const group = Object.keys(columnGroups).find(name => name === urlFields().columns) ?? "Overview";
+  const all = urlFields().nodes === "all";
   const columns = columnGroups[group];
-  const choice = name => html`<button aria-pressed=${`${name === group}`} onClick=${() => setGroup(name)}>${name}</button>`;
+  const choice = name => html`<button aria-pressed=${`${name === group}`} onClick=${() => go({columns: name})}>${name}</button>`;
   const holdsShards = m => view.keyspaces.some(k => k.shards.some(s => s.members.includes(m.name)));
   const row = m => html`<tr key=${m.label} data-node=${m.label} data-state=${m.state}>
     <th scope="row" class="left"><${Name} place=${members.indexOf(m)}>${m.name}<//>${m.self && html` <small>this node</small>`}</th>
@@ -180,7 +183,7 @@ export function Members({view, members, mayChange}) {
         <tbody>${(all ? members : foremost(members)).map(row)}</tbody>
       </table>
     </div>
-    ${members.length > shownNodes && html`<${Quiet} act=${() => setAll(!all)}>${all ? "Show fewer" : `Show all ${number(members.length)} nodes`}<//>`}
+    ${members.length > shownNodes && html`<${Quiet} act=${() => go({nodes: !all && "all"})}>${all ? "Show fewer" : `Show all ${number(members.length)} nodes`}<//>`}
   </section>`;
 }
 
@@ -232,7 +235,9 @@ function Event({view, e}) {
 }
 
 export function History({view, members}) {
-  const [chosen, choose] = useState("");
+  const chosen = urlFields().node ?? "";
+  const choose = node => go({node});
+  const events = useRevealed(chosen);
   const time = span(view);
   const shared = {samples: view.samples, time};
   // In a large cluster, the node sums up the non-voting nodes.
@@ -260,7 +265,7 @@ export function History({view, members}) {
         ${lanes.map(m => html`<${Lane} key=${m.name} member=${m} place=${members.indexOf(m)} ...${{view, time, chosen, choose}} />`)}
       </ul>
     </div>
-    <div class="events">
+    <div class="events" ref=${chosen ? events : undefined}>
       <h2 id="events">
         ${chosen ? `Events for ${chosen} ` : "Events"}
         ${chosen && html`<${Quiet} act=${() => choose("")}>Show all<//>`}
@@ -301,7 +306,7 @@ export function Balancer({view, members, mayChange}) {
 }
 
 export function Log({view, mayChange}) {
-  const [least, setLeast] = useState("info");
+  const least = urlFields().log === "warn" ? "warn" : "info";
   const box = useRef(null);
   const atEnd = useRef(true);
   const lines = least === "info" ? view.log : view.log.filter(l => l.level !== "info");
@@ -317,7 +322,7 @@ export function Log({view, mayChange}) {
   return html`<section aria-labelledby="log">
     <header>
       <h2 id="log">Log of ${view.cluster.node}</h2>
-      <select aria-label="Lines to show" value=${least} onChange=${e => setLeast(e.target.value)}>
+      <select aria-label="Lines to show" value=${least} onChange=${e => go({log: e.target.value})}>
         <option value="info">All lines</option>
         <option value="warn">Warnings, errors</option>
       </select>

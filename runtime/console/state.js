@@ -19,7 +19,6 @@ export const emptyView = () => ({
   store: {},
   keyspaces: [],
   hasPools: false,
-  troubles: {},
   samples: [],
   events: [],
   log: [],
@@ -39,7 +38,6 @@ export function takeIn(view, answer) {
   Object.assign(view, {seq, boot, now, health, cluster, nodes: nodes ?? {}, keyspaces: answer.keyspaces ?? []});
   view.store = answer.store ?? {};
   view.hasPools = answer.has_pools ?? false;
-  view.troubles = answer.troubles ?? {};
   for (const one of answer.samples ?? []) {
     // A clock that was set back writes the same seconds again.
     while (view.samples.length && view.samples.at(-1).t >= one.t) view.samples.pop();
@@ -132,25 +130,26 @@ function tolerance(spare, keyspaces, more) {
 
 const few = names => listed(names.length > 4 ? [...names.slice(0, 3), `${number(names.length - 3)} others`] : names);
 
-/** The fields of `troubles`, each with its noun and the tab that shows more. */
+/** The fields of doctor's `troubles`, each with its noun and the URL of its list. */
 const troubleKinds = [
-  ["stopped_runs", "stopped run", "Workflows"],
-  ["overdue_tasks", "overdue task", "Workflows"],
-  ["dead_letters", "dead letter", "Actors"],
-  ["suspensions", "suspended call", "Actors"],
+  ["stopped_runs", "stopped run", "#workflows?status=stopped"],
+  ["overdue_tasks", "overdue task", "#workflows?status=overdue"],
+  ["dead_letters", "dead letter", "#actors?list=dead_letters"],
+  ["suspensions", "suspended call", "#actors?list=faults"],
+  ["late_consumers", "late consumer", "#actors?list=consumers"],
 ];
 
-/** One glance: {level: "ok" | "warn" | "bad", title, text}. Only an outage takes the title from the program's troubles. */
-export function verdict(view, members) {
+/**
+ * One glance: {level: "ok" | "warn" | "bad", title, text, counts: [{text, href}]}. Trouble of the nodes has the title.
+ * \param report what GET /doctor says, if it has answered
+ */
+export function verdict(view, members, report) {
   const nodes = verdictOfNodes(view, members);
-  const found = troubleKinds.filter(([field]) => view.troubles?.[field] > 0);
-  if (found.length === 0) return nodes;
-  const counts = listed(found.map(([field, noun]) => plural(view.troubles[field], noun)));
-  if (nodes.level === "bad") return {...nodes, text: `${nodes.text} This node's groups also have ${counts}.`};
-  const tabs = [...new Set(found.map(([, , tab]) => tab))];
-  const advice = `In this node's groups; see the ${tabs.length > 1 ? "tabs" : "tab"} ${listed(tabs)}.`;
-  const warning = nodes.level === "warn" ? ` Also, ${nodes.title.replace(/^Healthy, (but )?/, "")}.` : "";
-  return {level: "warn", title: counts, text: `${advice}${warning} ${nodes.text}`};
+  const counts = troubleKinds
+    .filter(([field]) => report?.troubles?.[field] > 0)
+    .map(([field, noun, href]) => ({text: plural(report.troubles[field], noun), href}));
+  const needsAttention = nodes.level === "ok" && (counts.length > 0 || report?.problems?.length > 0);
+  return {...nodes, counts, ...(needsAttention && {level: "warn", title: "Needs attention"})};
 }
 
 function verdictOfNodes(view, members) {

@@ -2,14 +2,16 @@
 // Lists, reads and changes keys through the HTTP API. It does not use the DOM.
 import {encode, percentEncoded} from "./bytes.js";
 import {ask} from "./node.js";
+import {grantsFor} from "./rights.js";
 
 /** @typedef {import("./bytes.js").Bytes} Bytes */
-/** @typedef {{keyspace: string, local: boolean}} Store `keyspace` is empty for the keys outside keyspaces */
-/** @typedef {{from: Bytes, to: Bytes}} Range `to` is empty if it has no end */
 /**
- * @typedef {{verbs?: string[], keyspace?: string, service?: string, from?: string, to?: string,
- *   messages?: string[]}} Grant
+ * @typedef {object} Store
+ * @property {string} keyspace empty for the keys outside keyspaces
+ * @property {import("./loading.js").Read} send
+ * @property {boolean} [local]
  */
+/** @typedef {{from: Bytes, to: Bytes}} Range `to` is empty if it has no end */
 
 /**
  * Revisions and leases are strings, because they have 64 bits.
@@ -18,6 +20,7 @@ import {ask} from "./node.js";
  * @property {string} [key_base64]
  * @property {string} [value]
  * @property {string} [value_base64]
+ * @property {number} [size] instead of a long value, in a listing
  * @property {string} mod_revision
  * @property {number} version
  * @property {string} [lease]
@@ -29,6 +32,7 @@ import {ask} from "./node.js";
 /** @typedef {{rows: Row[], next?: Bytes}} Page */
 
 const rowsPerPage = 50;
+const listedValueBytesMax = 1024;
 
 /** @type {(entry: Entry, field: "key" | "value") => Bytes} */
 export const bytesIn = (entry, field) => encode(entry[field] ?? "") || atob(entry[`${field}_base64`] ?? "");
@@ -39,31 +43,27 @@ export const bytesIn = (entry, field) => encode(entry[field] ?? "") || atob(entr
  * @param {Record<string, Bytes>} parameters empty ones are omitted
  * @param {object} [body]
  */
-async function request({keyspace, local}, path, parameters, body) {
+function request({keyspace, send, local}, path, parameters, body) {
   const query = Object.entries({...parameters, consistency: local ? "local" : ""})
     .filter(([, value]) => value !== "")
     .map(([name, value]) => `${name}=${percentEncoded(value)}`);
   // Quotes inside JSON strings are escaped, so these patterns match only real fields.
   const options = {
-    raw: true,
+    parse: (/** @type {string} */ text) => JSON.parse(text.replace(/,"(mod_revision|lease)":(-?\d+)/g, ',"$1":"$2"')),
     method: body ? "POST" : "GET",
     body: body && JSON.stringify(body).replace(/,"(mod_revision|lease)":"(-?\d+)"/g, ',"$1":$2'),
   };
-  const response = await ask(`${keyspace && `/keyspaces/${encodeURIComponent(keyspace)}`}${path}?${query.join("&")}`, options);
-  return JSON.parse((await response.text()).replace(/,"(mod_revision|lease)":(-?\d+)/g, ',"$1":"$2"'));
+  return send(`${keyspace && `/keyspaces/${encodeURIComponent(keyspace)}`}${path}?${query.join("&")}`, options);
 }
 
 /**
- * Returns the ranges that the grants allow to read, ordered by their start. Some may be for other services, whose
+ * Returns the ranges that the user may read, ordered by their start. Some may be for other services, whose
  * names depend on the state machine.
- * @param {Grant[]} grants
  * @param {string} keyspace
  * @returns {Range[]}
  */
-export const readableRanges = (grants, keyspace) =>
-  grants
-    .filter(grant => grant.verbs?.includes("read") && !grant.messages)
-    .filter(grant => (grant.keyspace ?? "") === keyspace || (grant.keyspace === "*" && keyspace !== ""))
+export const readableRanges = keyspace =>
+  grantsFor("read", {keyspace, service: "key_value", message: null})
     .map(({from = "", to = ""}) => ({from: encode(from), to: encode(to)}))
     .sort((a, b) => (a.from < b.from ? -1 : 1));
 
@@ -86,7 +86,7 @@ export async function listFolder(store, prefix, start, ranges) {
     if (range.from > from) from = range.from;
     while (from.startsWith(prefix) && (range.to === "" || from < range.to)) {
       const parameters = {prefix, from: from === prefix ? "" : from, to: range.to, limit: `${limit}`};
-      const found = await request(store, "/kv", parameters).catch(error => {
+      const found = await request(store, "/kv", {...parameters, value_bytes_max: `${listedValueBytesMax}`}).catch(error => {
         if (!ranges || error.status !== 403) throw error;
         return {entries: []};
       });
@@ -121,17 +121,19 @@ export async function readKey(store, key) {
 /**
  * Sets a key, or deletes it if `value` is null, and returns false if it is no longer as in `seen`.
  * The key keeps its content type, its lease and its remaining time to live.
+ * @param {import("./request.js").Request} dialogRequest
  * @param {string} keyspace
  * @param {Bytes} key
  * @param {Entry | null} seen null if the key must not exist
  * @param {Bytes | null} value
  * @returns {Promise<boolean>}
  */
-export async function compareAndSwap(keyspace, key, seen, value) {
-  const store = {keyspace, local: false};
+export async function compareAndSwap(dialogRequest, keyspace, key, seen, value) {
+  /** @type {Store} */
+  const store = {keyspace, send: (path, options) => dialogRequest.write(path, options)};
   const name = {key_base64: btoa(key)};
   const {lease, content_type, mod_revision = "0"} = seen ?? {};
-  const ttl_ms = seen?.ttl_ms && !lease ? (await readKey(store, key))?.ttl_ms : undefined;
+  const ttl_ms = seen?.ttl_ms && !lease ? (await readKey({keyspace, send: ask}, key))?.ttl_ms : undefined;
   const change = value === null ? {delete: name} : {put: {...name, value_base64: btoa(value), content_type, lease, ttl_ms}};
   return (await request(store, "/txn", {}, {compare: [{...name, is: "=", mod_revision}], success: [change]})).succeeded;
 }

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# Tests the web console in a headless Chromium, against the nodes that nodes.py starts
-# (console_test.mjs says what it takes from the environment). Exits with 77 (skipped) if a tool is missing.
-# An argument names another script of this folder to run instead.
+# Tests the web console in a headless Chromium, against the nodes that run.py starts.
+# Exits with 77 (skipped) if a tool is missing.
+# The first argument names the script of this folder to run, which gets the others.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 place=$here/../../build/console
@@ -34,4 +34,4 @@ if ! cmp -s "$here/package-lock.json" "$place/installed"; then
   cp "$place/package-lock.json" "$place/installed"
 fi
 exec 9>&-
-NODE_PATH=$place/node_modules exec node "$here/${1:-console_test.mjs}"
+NODE_PATH=$place/node_modules exec node "$here/$1" "${@:2}"
