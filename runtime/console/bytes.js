@@ -33,7 +33,7 @@ export function bytesOf(object, field) {
  * Returns null unless the bytes are UTF-8.
  * @param {Bytes} bytes
  */
-function decode(bytes) {
+export function decode(bytes) {
   try {
     return strictUtf8.decode(arrayOf(bytes));
   } catch {

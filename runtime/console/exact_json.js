@@ -60,3 +60,21 @@ export function checkedJson(text, name) {
     throw new Error(`The ${name} is not valid JSON: ${/** @type {Error} */ (error).message}`);
   }
 }
+
+/** @typedef {{rawJSON: string}} ExactNumber a number as its text, which `JSON.stringify` writes unchanged */
+
+const raw = /** @type {JSON & {rawJSON(text: string): ExactNumber, isRawJSON(value: unknown): value is ExactNumber}} */ (JSON);
+
+/** @param {string} text a number in JSON's notation */
+export const exactNumber = text => raw.rawJSON(text);
+
+export const isExactNumber = raw.isRawJSON;
+
+/** @type {(name: string, value: unknown, context?: {source: string}) => unknown} */
+const keepDigits = (_name, value, context) => (typeof value === "number" && context ? exactNumber(context.source) : value);
+
+/**
+ * Like `JSON.parse`, but each number is an ExactNumber.
+ * @param {Json} text
+ */
+export const parseExact = text => JSON.parse(text, keepDigits);

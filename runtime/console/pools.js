@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The tab "Pools": the instances and load of each pool and singleton, by node.
 // @ts-expect-error The build fetches this module.
-import {html, useEffect, useState} from "./preact-htm.js";
+import {html} from "./preact-htm.js";
 import {Failed, Table} from "./controls.js";
 import {number} from "./format.js";
-import {ask} from "./node.js";
+import {usePolled} from "./loading.js";
+import {CallButton} from "./message_dialog.js";
 
 /**
  * @typedef {{name: string, reachable: boolean, draining: boolean, instances: number, running: number,
@@ -12,7 +13,7 @@ import {ask} from "./node.js";
  *            last_failure: string, failed_calls_in_a_row: number, hanging: boolean, stuck: boolean,
  *            token?: number, keys?: number}} Host
  * @typedef {{name: string, singleton: boolean, balancer: string, waiting: number, nodes: Host[],
- *            partitions?: number}} Pool
+ *            partitions?: number, messages?: import("./message_dialog.js").Message[]}} Pool
  */
 
 const pollMs = 1000;
@@ -45,7 +46,7 @@ function hostRow(pool, host) {
     <td class=${["unreachable", "failing", "hanging", "stuck"].includes(state) ? "left warn" : "left"}>${state}</td>
     <td>${host.reachable ? instances : "–"}</td>
     ${figures.map(figure => html`<td>${host.reachable ? number(figure) : "–"}</td>`)}
-    <td class="left">${host.last_failure || "–"}</td>
+    <td class="left wraps">${host.last_failure || "–"}</td>
   </tr>`;
 }
 
@@ -56,10 +57,10 @@ const kindOf = pool => (pool.partitions ? "virtual actors" : pool.singleton ? "s
 export const PoolTables = ({pools}) =>
   pools.map(
     pool => html`<section key=${pool.name}>
-      <h2>
-        ${pool.name}
-        <small> ${kindOf(pool)}, ${number(pool.waiting)} waiting at this node</small>
-      </h2>
+      <header>
+        <h2>${pool.name} <small>${kindOf(pool)}, ${number(pool.waiting)} waiting at this node</small></h2>
+        <${CallButton} pool=${pool} />
+      </header>
       <${Table} look="actors" head=${head} none="No node is selected for it.">
         ${pool.nodes.map(host => hostRow(pool, host))}
       <//>
@@ -67,23 +68,7 @@ export const PoolTables = ({pools}) =>
   );
 
 export function Pools() {
-  const [pools, setPools] = useState([]);
-  const [problem, setProblem] = useState("");
-  useEffect(() => {
-    let shown = true;
-    async function poll() {
-      try {
-        if (!document.hidden) setPools((await ask("/pools", {timeout: 3 * pollMs})).pools);
-        setProblem("");
-      } catch (error) {
-        setProblem(/** @type {Error} */ (error).message);
-      }
-      setTimeout(() => shown && poll(), pollMs);
-    }
-    poll();
-    return () => {
-      shown = false;
-    };
-  }, []);
-  return html`${problem && html`<${Failed} text=${problem} />`}<${PoolTables} pools=${pools} />`;
+  /** @type {import("./loading.js").Loaded<{pools: Pool[]}>} */
+  const {data, failed} = usePolled("/pools", [], pollMs);
+  return html`<${Failed} text=${failed} /><${PoolTables} pools=${data?.pools ?? []} />`;
 }

@@ -4,8 +4,7 @@
 import {html} from "./preact-htm.js";
 import {keyText, percentEncoded} from "./bytes.js";
 import {Field} from "./controls.js";
-import {cut, number} from "./format.js";
-import {ask} from "./node.js";
+import {number} from "./format.js";
 
 /**
  * @typedef {{concurrency: number | null, rate: string | null, group_concurrency?: number | null,
@@ -40,10 +39,11 @@ export function limitsText(limits) {
  * @param {import("./bytes.js").Bytes} queue
  * @param {Limits} limits the present ones
  * @param {import("./bytes.js").Bytes} [group]
+ * @returns {import("./dialogs.js").Dialog}
  */
 export function limitsDialog(root, queue, limits, group) {
   const present = fields.filter(({name}) => name in limits);
-  const ofGroup = group === undefined ? "" : `the group "${cut(keyText(group), 60)}" in `;
+  const ofGroup = group === undefined ? "" : `the group "${keyText(group)}" in `;
   const whenEmpty = group === undefined ? "restores the default" : "leaves the queue's limit for each group";
   /** @param {keyof Limits} name */
   const textOf = name => `${limits[name] ?? ""}`;
@@ -51,12 +51,11 @@ export function limitsDialog(root, queue, limits, group) {
   const input = ({name, label, isCount}) =>
     html`<${Field} name=${name} label=${label} defaultValue=${textOf(name)} ...${isCount ? {type: "number", min: 0} : {}} />`;
   return {
-    title: `Change the limits of ${ofGroup}the queue ${cut(keyText(queue), 60)}`,
+    title: `Change the limits of ${ofGroup}the queue ${keyText(queue)}`,
     button: "Change",
     children: html`<p>Limits hold for the whole cluster, and take effect at once. An empty field ${whenEmpty}.</p>
       ${present.map(input)}`,
-    /** @param {FormData} form */
-    async run(form) {
+    async run(form, request) {
       // Only the edited fields are sent, so that another administrator's change of the others stays.
       const edited = present.flatMap(({name, isCount}) => {
         const text = `${form.get(name)}`.trim();
@@ -65,7 +64,7 @@ export function limitsDialog(root, queue, limits, group) {
       });
       if (edited.length === 0) return "The limits are unchanged.";
       const selection = `queue=${percentEncoded(queue)}${group === undefined ? "" : `&group=${percentEncoded(group)}`}`;
-      await ask(`${root}/queue?${selection}`, {method: "PATCH", body: Object.fromEntries(edited)});
+      await request.write(`${root}/queue?${selection}`, {method: "PATCH", body: Object.fromEntries(edited), key: null});
       return "The limits are changed.";
     },
   };

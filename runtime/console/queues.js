@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A workflow's task queues, and the workers, groups and oldest tasks of the selected one. `root` is the workflow's path.
 // @ts-expect-error The build fetches this module.
-import {html, useState} from "./preact-htm.js";
-import {openDialog} from "./actions.js";
-import {bytesOf, keyText, percentEncoded} from "./bytes.js";
-import {Failed, Pager, Quiet, Table} from "./controls.js";
-import {cut, duration, number} from "./format.js";
+import {html} from "./preact-htm.js";
+import {bytesOf, keyText, parseKey, percentEncoded} from "./bytes.js";
+import {Failed, Quiet, Table, Whole} from "./controls.js";
+import {openDialog} from "./dialogs.js";
+import {duration, number} from "./format.js";
 import {usePolled} from "./loading.js";
+import {linkWith, Pager, place, useRevealed} from "./place.js";
 import {limitsDialog, limitsText} from "./queue_limits.js";
+import {may} from "./rights.js";
+import {keyInUrl} from "./targets.js";
 
 /**
  * @typedef {import("./queue_limits.js").Limits} Limits
@@ -20,8 +23,8 @@ import {limitsDialog, limitsText} from "./queue_limits.js";
 
 const pageRows = 25;
 
-/** @type {(object: object, field: string) => string} */
-const shown = (object, field) => cut(keyText(bytesOf(object, field)), 60) || "–";
+/** @type {(object: object, field: string) => unknown} */
+const shown = (object, field) => html`<${Whole} text=${keyText(bytesOf(object, field)) || "–"} />`;
 
 /** @param {Summary} queue */
 function troubleOf({full, limits, types}) {
@@ -32,7 +35,7 @@ function troubleOf({full, limits, types}) {
 
 /** @param {Worker} worker */
 const workerRow = worker => html`<tr>
-  <th scope="row" class="left">${shown(worker, "name")} <small>${cut(shown(worker, "id"), 8)}</small></th>
+  <th scope="row" class="left wraps">${shown(worker, "name")} <small>${shown(worker, "id")}</small></th>
   <td class="left">${worker.type}</td>
   <td>${number(worker.running)}</td>
   <td>${number(worker.free_slots)}</td>
@@ -41,7 +44,7 @@ const workerRow = worker => html`<tr>
 
 /** @param {Task} task */
 const taskRow = task => html`<tr>
-  <th scope="row" class="left">${shown(task, "key")}</th>
+  <th scope="row" class="left wraps"><a href=${linkWith({run: keyInUrl(bytesOf(task, "key"))})}>${shown(task, "key")}</a></th>
   <td class="left">${task.type}</td>
   <td class="left">${shown(task, "group")}</td>
   <td>${task.priority}</td>
@@ -51,23 +54,26 @@ const taskRow = task => html`<tr>
 
 /** @type {(root: string, queue: string, limits: Limits, group?: string) => unknown} */
 const changeButton = (root, queue, limits, group) =>
-  html` <${Quiet} act=${() => openDialog(limitsDialog(root, queue, limits, group))}>Change…<//>`;
+  may("admin") && html` <${Quiet} act=${() => openDialog(limitsDialog(root, queue, limits, group))}>Change…<//>`;
 
-/** @param {{root: string, name: string, mayChange: boolean}} props */
-function QueueDetails({root, name, mayChange}) {
-  const [from, setFrom] = useState("");
-  const {answer, problem} = usePolled(`${root}/queue?queue=${percentEncoded(name)}&limit=${pageRows}&from=${from}`);
-  if (!answer) return problem && html`<${Failed} text=${problem} />`;
+/** @param {{root: string, name: string}} props */
+function QueueDetails({root, name}) {
+  const from = encodeURIComponent(place().groups_from ?? "");
+  /** @type {import("./loading.js").Loaded<{queue: Summary, workers: Worker[], groups: Group[], oldest: Task[], next: string | null}>} */
+  const {data: answer, failed} = usePolled(`${root}/queue?queue=${percentEncoded(name)}&limit=${pageRows}&from=${from}`);
+  const panel = useRevealed(name, Boolean(answer));
+  if (!answer) return failed && html`<section id="queue"><${Failed} text=${failed} /></section>`;
   /** @param {Group} group */
   const groupRow = group => html`<tr>
-    <th scope="row" class="left">${shown(group, "name")}</th>
+    <th scope="row" class="left wraps">${shown(group, "name")}</th>
     <td>${number(group.waiting)}</td>
     <td>${number(group.running)}</td>
-    <td class="left">${limitsText(group.limits)}${mayChange && changeButton(root, name, group.limits, bytesOf(group, "name"))}</td>
+    <td class="left">${limitsText(group.limits)}${changeButton(root, name, group.limits, bytesOf(group, "name"))}</td>
   </tr>`;
   const unlisted = answer.queue.workers - answer.workers.length;
-  return html`<section id="queue">
-    <h2>The queue ${cut(keyText(name), 60)}</h2>
+  return html`<section id="queue" ref=${panel}>
+    <header><h2>The queue <${Whole} text=${keyText(name)} /></h2><a href=${linkWith({queue: "", groups_from: ""})}>Close</a></header>
+    <${Failed} text=${failed} />
     <${Table} look="actors workers" head=${["Worker", "Type", "#Running", "#Free slots", "#Since its last claim"]} none="It has no worker.">
       ${answer.workers.map(workerRow)}
     <//>
@@ -75,27 +81,27 @@ function QueueDetails({root, name, mayChange}) {
     <${Table} look="actors groups" head=${["Group", "#Waiting", "#Running", "Own limits"]} none="No group has tasks or limits.">
       ${answer.groups.map(groupRow)}
     <//>
-    <${Pager} from=${from} next=${answer.next} go=${setFrom} />
+    <${Pager} name="groups_from" next=${answer.next} />
     <${Table} look="actors tasks" head=${["Oldest tasks, by run", "Type", "Group", "#Priority", "#Attempt", "#Waiting for"]} none="No task waits.">
       ${answer.oldest.map(taskRow)}
     <//>
   </section>`;
 }
 
-/** @param {{root: string, mayChange: boolean}} props */
-export function Queues({root, mayChange}) {
-  const [from, setFrom] = useState("");
-  const [selected, select] = useState(null);
-  const {answer: page, problem, code} = usePolled(`${root}/queues?limit=${pageRows}&from=${from}`);
-  // The user may read only some runs, or the cluster has no queues yet.
-  if (code === "forbidden" || code === "not_spoken") return null;
-  if (!page) return problem && html`<${Failed} text=${problem} />`;
+/** @param {{root: string}} props */
+export function Queues({root}) {
+  const {queues_from: from = "", queue: selected} = place();
+  /** @type {import("./loading.js").Loaded<{queues: Summary[], next: string | null}>} */
+  const {data: page, failed, code} = usePolled(`${root}/queues?limit=${pageRows}&from=${encodeURIComponent(from)}`);
+  // The cluster has no queues until its upgrade is finished.
+  if (code === "not_spoken") return null;
+  if (!page) return failed && html`<section id="queues"><${Failed} text=${failed} /></section>`;
   /** @param {Summary} queue */
   function row(queue) {
     const name = bytesOf(queue, "name");
-    return html`<tr key=${name}>
-      <th scope="row" class="left">
-        <${Quiet} act=${() => select(name === selected ? null : name)} aria-expanded=${name === selected}>${shown(queue, "name")}<//>
+    return html`<tr key=${name} aria-current=${keyText(name) === selected ? "true" : undefined}>
+      <th scope="row" class="left wraps">
+        <a href=${linkWith({queue: keyText(name), groups_from: ""})}>${shown(queue, "name")}</a>
         ${" "}<span class="warn">${troubleOf(queue)}</span>
       </th>
       <td>${number(queue.waiting)}</td>
@@ -103,13 +109,13 @@ export function Queues({root, mayChange}) {
       <td>${queue.waiting > 0 ? duration(queue.oldest_ms) : "–"}</td>
       <td>${number(queue.workers)}${queue.idle_workers > 0 && ` (${number(queue.idle_workers)} idle)`}</td>
       <td>${number(queue.groups)}</td>
-      <td class="left">${limitsText(queue.limits)}${mayChange && changeButton(root, name, queue.limits)}</td>
+      <td class="left">${limitsText(queue.limits)}${changeButton(root, name, queue.limits)}</td>
     </tr>`;
   }
   const head = ["Task queue", "#Waiting", "#Running", "#Oldest task", "#Workers", "#Groups", "Limits"];
   return html`<section id="queues">
       <${Table} look="actors" head=${head} none="No queue has tasks, workers or limits.">${page.queues.map(row)}<//>
-      <${Pager} from=${from} next=${page.next} go=${setFrom} />
+      <${Pager} name="queues_from" next=${page.next} />
     </section>
-    ${selected !== null && html`<${QueueDetails} key=${selected} root=${root} name=${selected} mayChange=${mayChange} />`}`;
+    ${selected !== undefined && html`<${QueueDetails} root=${root} name=${parseKey(selected)} />`}`;
 }

@@ -4,7 +4,7 @@
 import {html} from "./preact-htm.js";
 import {keyText} from "./bytes.js";
 import {Folded, Table} from "./controls.js";
-import {clock, cut, duration} from "./format.js";
+import {clock, duration} from "./format.js";
 
 /**
  * @typedef {import("./exact_json.js").Json} Json
@@ -13,10 +13,9 @@ import {clock, cut, duration} from "./format.js";
  * @typedef {{item: number, body?: Json, body_base64?: string, differs?: boolean}} Message
  * @typedef {{step: string, began_ms: number, waited_ms: number, ended_ms?: number, cancelled?: boolean,
  *            cancel_requested?: boolean, winner?: number, progress?: Progress[], last_failure?: string,
+ *            task_type?: string, result_type?: string, tasks?: {item: number, task: string}[],
  *            messages?: Message[], outcomes: Outcome[]}} Step
  */
-
-const progressMax = 300;
 
 /** @param {number} ms */
 const waitText = ms => (ms < 1000 ? `${ms} ms` : duration(ms));
@@ -89,7 +88,7 @@ export function RunTimeline({steps, hasQuestions}) {
     ${hasQuestions && questionCell(step)}
     <td class="left stored">
       <${Folded} text=${outcomeText(step)} />
-      ${step.progress && html`<p class="dim">Progress: ${cut(progressText(step), progressMax)}</p>`}
+      ${step.progress && html`<div class="dim">Progress: <${Folded} text=${progressText(step)} /></div>`}
     </td>
   </tr>`;
   const head = ["#No.", "Step", "Began", "#Waited", `Timeline of ${waitText(length)}`, ...(hasQuestions ? ["Question"] : [])];

@@ -1,172 +1,140 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The dialogs that start a run, send it a signal, and report a task. Their `root` is the workflow's path.
-// JSON is sent as it was typed, because JavaScript would round a 64-bit integer.
+// The dialogs that start a run and send it a signal.
 // @ts-expect-error The build fetches this module.
-import {html} from "./preact-htm.js";
-import {bytesOf, keyText} from "./bytes.js";
-import {Failed, Field, Select, Tick} from "./controls.js";
-import {checkedJson, indented, parseExcept} from "./exact_json.js";
-import {cut} from "./format.js";
-import {ask} from "./node.js";
+import {html, useState} from "./preact-htm.js";
+import {bytesOf} from "./bytes.js";
+import {Failed, Field} from "./controls.js";
+import {indented, isExactNumber, parseExact, parseExcept} from "./exact_json.js";
+import {Refused} from "./node.js";
+import {go} from "./place.js";
+import {bodyOf} from "./program_types.js";
+import {newIdempotencyKey} from "./request.js";
+import {Choice, jsonIn, SchemaForm} from "./schema_form.js";
+import {member} from "./schema_values.js";
+import {keyInUrl, mayAt, targetText, workflowPath} from "./targets.js";
 
 /**
- * @typedef {{name: string, keyspace?: string, input: string, signals: string[],
- *            responses?: Record<string, string>}} Workflow
- * @typedef {{type: string, path: string, body: string, idempotencyKey: string}} Signal
+ * @typedef {import("./dialogs.js").Dialog} Dialog
+ * @typedef {import("./run_search.js").Run} Run
+ * @typedef {import("./run_search.js").Workflow} Workflow
+ * @typedef {{type: string, path: string, body: string, key: string}} Signal `key` is its Idempotency-Key
  */
 
 /** Less than the timeout of `ask`, so that the node can answer that the response is pending. */
 const responseWaitMs = 3000;
 
-const rule = {
-  name: "daily",
-  cron: "0 6 * * *",
-  time_zone: "",
-  every_ms: 0,
-  overlap: "skip",
-  missed: "latest",
-  paused: false,
-  argument: "",
-  after_ms: 0,
-};
-const ruleHelp = `Set either cron (five fields, in time_zone or else UTC) or every_ms. The field overlap is skip, queue,
-  cancel or allow, and missed is latest, all or skip.`;
-/** @type {Map<string, object>} */
-const templates = new Map().set("quorate::schedule_rule", rule).set("quorate::change_schedule", {rule});
+const rule = {name: "daily", cron: "0 6 * * *", overlap: "skip", missed: "latest"};
+const ruleHelp = () => html`<small>
+  Set either cron (five fields, in time_zone or else UTC) or every_ms. The field overlap is skip, queue, cancel or allow, and
+  missed is latest, all or skip.
+</small>`;
 
-/** @type {(run: {key?: string, key_base64?: string}) => import("./bytes.js").Bytes} */
-export const keyOf = run => bytesOf(run, "key");
+/** @type {(workflow: Workflow, key?: import("./bytes.js").Bytes) => string[]} */
+export const signalsOf = (workflow, key) => workflow.signals.filter(message => mayAt("write", workflow, {key, message}));
 
-/** @type {(name: string, label: string, text?: string) => unknown} */
-const textArea = (name, label, text = "") => html`<label>
-  <span>${label}</span>
-  <textarea name=${name} class="code" rows=${Math.max(4, text.split("\n").length)} spellcheck=${false} defaultValue=${text} />
-</label>`;
+/** @param {Workflow} workflow */
+export const mayStart = workflow => mayAt("write", workflow, {message: workflow.input});
 
-/** @type {(name: string, label: string, type: string) => unknown} */
-const messageArea = (name, label, type) =>
-  html`${textArea(name, label, JSON.stringify(templates.get(type), null, 2))}
-  ${templates.has(type) && html`<small>${ruleHelp}</small>`}`;
+/** @param {Workflow} workflow */
+function inputForm({name, input}) {
+  const isRule = input === "quorate::schedule_rule";
+  return html`<${SchemaForm} name="input" label="Input" lookup=${bodyOf(`/workflows/${name}`)} initial=${isRule ? JSON.stringify(rule) : undefined} />
+    ${isRule && ruleHelp()}`;
+}
 
-/** @type {(form: FormData, name: string) => string} */
-const textIn = (form, name) => `${form.get(name)}`.trim();
-
-/** @type {(root: string, workflow: Workflow) => object} */
-export const startDialog = (root, workflow) => ({
-  title: `Start a run of ${workflow.name}`,
+/** @type {(workflow: Workflow) => Dialog} */
+export const startDialog = workflow => ({
+  id: `start ${workflowPath(workflow)}`,
+  title: `Start a run of ${targetText(workflow)}`,
   button: "Start",
-  children: messageArea("input", `Input: a ${workflow.input} as JSON, which also determines the run's key`, workflow.input),
-  /** @param {FormData} form */
-  async run(form) {
-    const answer = await ask(root, {method: "POST", body: checkedJson(textIn(form, "input"), "input")});
-    const key = cut(keyText(keyOf(answer)), 60);
-    if (!answer.started) throw new Error(`Not started: the key ${key} already has a run. Choose another key.`);
-    return `The run ${key} has started.`;
+  children: html`<p class="dim">The input determines the run's key.</p>${inputForm(workflow)}`,
+  async run(form, request) {
+    const answer = await request.write(workflowPath(workflow), {body: jsonIn(form, "input")});
+    const [key, text] = [bytesOf(answer, "key"), keyInUrl(bytesOf(answer, "key"))];
+    if (!request.stopped && mayAt("read", workflow, {key, message: "quorate.workflow.Show"})) go({run: text});
+    return answer.started ? `The run ${text} has started.` : `The run ${text} had already started with this input.`;
   },
 });
 
 /**
  * Returns a sentence if the signal has no response, and otherwise the dialog with its outcome.
  * @param {Signal} signal
- * @param {number} waits how often it has been pending
- * @returns {Promise<string | object>}
+ * @param {import("./request.js").Request} request
+ * @returns {Promise<string | Dialog>}
  */
-async function sendSignal(signal, waits = 0) {
-  const {type, path, body, idempotencyKey} = signal;
+async function sendSignal(signal, request, wasPending = false) {
+  const {type, path, body, key} = signal;
   let answer;
   try {
-    const response = await ask(path, {method: "POST", body, raw: true, headers: {"Idempotency-Key": idempotencyKey}});
-    answer = parseExcept(await response.text(), ["response"]);
+    answer = await request.write(path, {body, key, parse: text => parseExcept(text, ["response"])});
   } catch (error) {
-    const {status, message} = /** @type {Error & {status: number}} */ (error);
-    if (status !== 412) throw error;
+    if (!(error instanceof Refused && error.status === 412)) throw error;
     // The first time, the form stays open, so that the signal can be corrected.
-    if (waits === 0) throw Object.assign(new Error(`Rejected: ${message}`), {status});
-    return {title: `${type} was rejected`, children: html`<${Failed} text=${message} />`};
+    if (!wasPending) throw new Error(`Rejected: ${error.message}`);
+    return {title: `${type} was rejected`, children: html`<${Failed} text=${error.message} />`};
   }
   if (answer.status === "pending")
     return {
-      id: `pending ${waits}`,
       title: `The response to ${type} is pending`,
       button: "Wait again",
       children: html`<p>
           The run has the signal, but has not responded yet. Waiting again does not deliver it twice, and leaving this
           dialog does not withdraw it.
         </p>
-        <${Field} label="Idempotency-Key" class="code" readonly value=${idempotencyKey} />`,
-      run: () => sendSignal(signal, waits + 1),
+        <${Field} label="Idempotency-Key" class="code" readonly value=${key} />`,
+      run: (_, again) => sendSignal(signal, again, true),
     };
   const response = answer.response === undefined ? answer.response_base64 : indented(answer.response);
-  if (response === undefined) return `The run ${cut(keyText(keyOf(answer)), 60)} has the signal.`;
+  if (response === undefined) return `The run ${keyInUrl(bytesOf(answer, "key"))} has the signal.`;
   return {title: `The response to ${type}`, children: html`<pre tabindex="0">${response}</pre>`};
 }
 
-/** @type {(root: string, workflow: Workflow) => object} */
-export function signalDialog(root, {name, input, signals, responses = {}}) {
-  const types = signals.map(type => [type, responses[type] ? `${type}, with the response ${responses[type]}` : type]);
-  /**
-   * The keys of the requests that may have been executed. Sending one again must not deliver it twice.
-   * @type {Map<string, string>}
-   */
-  const unknown = new Map();
+/**
+ * Only the program knows which field is the key. It is likely the one that has the key in the run's input.
+ * @type {(run: Run, type: import("./schema_types.js").Type) => Record<string, import("./schema_types.js").Value>}
+ */
+function keyFieldsOf(run, type) {
+  const input = parseExact(run.input ?? "null");
+  const fields = type.kind === "struct" ? type.fields().map(({name}) => ({name, value: member(input, name)})) : [];
+  const keys = fields.filter(({value}) => value !== undefined && (isExactNumber(value) ? value.rawJSON : value) === run.key);
+  return Object.fromEntries(keys.map(({name, value}) => [name, value]));
+}
+
+/** @type {(workflow: Workflow, type: string, run?: Run) => unknown} */
+function signalForm(workflow, type, run) {
+  const isRule = type === "quorate::change_schedule";
+  const initial = isRule ? JSON.stringify({rule: parseExact(run?.status_value ?? "{}").rule ?? {...rule, name: run?.key ?? rule.name}}) : undefined;
+  const lookup = bodyOf(`/workflows/${workflow.name}/signals/${type}`);
+  return html`<${SchemaForm} name="signal" label="Signal" ...${{lookup, initial}} suggest=${run && keyFieldsOf.bind(null, run)} />${isRule && ruleHelp()}`;
+}
+
+/** @param {{workflow: Workflow}} props */
+function OptionalStart({workflow}) {
+  const [starts, setStarts] = useState(false);
+  return html`<label class="choice">
+      <input type="checkbox" name="start" checked=${starts} onChange=${() => setStarts(!starts)} />
+      <span>Start the run if it does not exist</span>
+    </label>
+    ${starts && inputForm(workflow)}`;
+}
+
+/** @type {(workflow: Workflow, run?: Run) => Dialog} */
+export function signalDialog(workflow, run) {
+  const {responses = {}} = workflow;
+  const key = run && bytesOf(run, "key");
+  const types = signalsOf(workflow, key).map(type => [type, responses[type] ? `${type}, with the response ${responses[type]}` : type]);
   return {
-    title: `Send a signal to a run of ${name}`,
+    id: `signal ${workflowPath(workflow)} ${key === undefined ? "" : keyInUrl(key)}`,
+    title: `Send a signal to a run of ${targetText(workflow)}`,
     button: "Send",
-    children: html`<${Select} name="type" label="Type" options=${types} />
-      ${messageArea("signal", "Signal as JSON, which also determines the run's key", signals[0])}
-      ${textArea("input", `Optional: a ${input} as JSON, to start the run if it does not exist`)}`,
-    /** @param {FormData} form */
-    async run(form) {
-      const type = textIn(form, "type");
-      const message = checkedJson(textIn(form, "signal"), "signal");
-      const start = textIn(form, "input");
-      const path = `${root}/signals/${encodeURIComponent(type)}?timeout_ms=${responseWaitMs}${start && "&start=true"}`;
-      const body = start ? `{"input":${checkedJson(start, "input")},"signal":${message}}` : message;
-      // A page without TLS has no `crypto.randomUUID`.
-      const idempotencyKey = unknown.get(path + body) ?? `console-${crypto.getRandomValues(new Uint32Array(4)).join("-")}`;
-      unknown.set(path + body, idempotencyKey);
-      return sendSignal({type, path, body, idempotencyKey}).catch(error => {
-        if (error.status === 412) unknown.delete(path + body);
-        throw error;
-      });
+    children: html`<p class="dim">The signal's fields determine which run gets it.</p>
+      <${Choice} name="type" label="Type" options=${types}>${(/** @type {string} */ type) => signalForm(workflow, type, run)}<//>
+      ${!run && mayStart(workflow) && html`<${OptionalStart} workflow=${workflow} />`}`,
+    async run(form, request) {
+      const [type, message, starts] = [`${form.get("type")}`, jsonIn(form, "signal"), form.has("start")];
+      const path = `${workflowPath(workflow)}/signals/${encodeURIComponent(type)}?timeout_ms=${responseWaitMs}${starts ? "&start=true" : ""}`;
+      const body = starts ? `{"input":${jsonIn(form, "input")},"signal":${message}}` : message;
+      return sendSignal({type, path, body, key: newIdempotencyKey()}, request);
     },
   };
 }
-
-const reports = [
-  ["heartbeat", "Heartbeat", "the task is still running; the text is its progress, and is optional"],
-  ["result", "Result", "the task is done; the text is JSON, or empty if the task has no result"],
-  ["failure", "Failure", "the run may try the task again; the text is the reason"],
-  ["rejection", "Rejection", "the task must not be tried again; the text is the reason"],
-];
-
-/** @type {(state: {abandoned: boolean, cancelled?: boolean}) => string} */
-function heartbeatText({abandoned, cancelled}) {
-  if (abandoned) throw new Error("The run no longer waits for this attempt of the task.");
-  return cancelled ? "The run has cancelled the task, which should stop." : "The heartbeat is recorded.";
-}
-
-/** @type {(root: string, workflow: Workflow) => object} */
-export const taskDialog = (root, workflow) => ({
-  title: `Report a task of ${workflow.name}`,
-  button: "Report",
-  children: html`<${Field} name="task" label="Token: the field “task” of the task that a worker has got" class="code" required autofocus />
-    <fieldset>
-      <legend>Report</legend>
-      ${reports.map(
-        ([value, title, text]) =>
-          html`<${Tick} type="radio" name="kind" ...${{value, title, text}} checked=${value === "heartbeat"} />`,
-      )}
-    </fieldset>
-    ${textArea("text", "Text")}`,
-  /** @param {FormData} form */
-  async run(form) {
-    const [task, kind, text] = ["task", "kind", "text"].map(name => textIn(form, name));
-    /** @param {string | object} body */
-    const report = body => ask(`${root}/tasks`, {method: "POST", body});
-    if (kind === "heartbeat") return heartbeatText(await report({task, heartbeat: text ? {progress: text} : {}}));
-    if (kind !== "result") await report({task, [kind]: text});
-    else await report(text ? `{"task":${JSON.stringify(task)},"result":${checkedJson(text, "result")}}` : {task});
-    return `The ${kind} is reported. It has no effect if the run no longer waits for the task.`;
-  },
-});

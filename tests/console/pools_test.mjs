@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Checks the tab "Pools" with a pool and a singleton.
 
-export async function checkPoolTables({page, check, expect, has, noFaults, attack}) {
-  await check("a node without pools has no tab for them", async () => {
-    expect((await page.$('nav a[href="#pools"]')) === null, "the tab is shown");
+export default async function (tools) {
+  const {page, check, expect, has, noFaults, attack} = tools;
+  await tools.enter(await tools.startCluster());
+  await check("a node without pools, actors and workflows has no tabs for pools, entities and workflows", async () => {
+    await tools.untilSeen(30, 'nav a[href="#actors"]');
+    for (const tab of ["pools", "entities", "workflows"]) expect(!(await has(`nav a[href="#${tab}"]`)), `the tab ${tab} is shown`);
   });
   const idle = {reachable: true, instances: 0, running: 0, concurrency: 2, load: 0, completed: 0, restarts: 0};
   const busy = {...idle, instances: 4, running: 3, load: 5, restarts: 2, failures_in_a_row: 2, last_failure: attack};
@@ -12,7 +15,7 @@ export async function checkPoolTables({page, check, expect, has, noFaults, attac
     async pools => {
       const {html, render} = await import("/console/preact-htm.js");
       const {PoolTables} = await import("/console/pools.js");
-      render(html`<${PoolTables} pools=${pools} />`, document.querySelector("body > main"));
+      render(html`<${PoolTables} pools=${pools} />`, document.body.appendChild(document.createElement("div")));
     },
     [
       {name: "renderer", singleton: false, balancer: "local", waiting: 7, nodes: hosts},
