@@ -2281,7 +2281,10 @@ class _QueueWorker:
     """Takes tasks from a queue. The calling thread and `concurrency` - 1 others run the handler.
 
     Three more threads send the claims, wait for the queue's call to claim, and report overdue handlers, so
-    that none of these delays another. `changed` guards the state.
+    that none of these delays another. `mutex` guards the state.
+
+    A signal handler may raise on the calling thread at any time. That thread therefore waits only in built-in
+    locks: `with` on a Condition, and the methods of an Event, could leave theirs locked.
 
     Invariant: len(claims) + resting <= concurrency, so a thread is free for each task in `ready`.
     """
@@ -2290,7 +2293,8 @@ class _QueueWorker:
         self.service, self.cluster, self.id = service, service.workflow._cluster, uuid.uuid4().hex
         self.claim_path, self.wait_path = service.workflow._path("/claim"), service.wait_path(self.id)
         self.tasks = _TaskHandler(self.cluster, service.workflow._path("/tasks"), self._call, service.stop)
-        self.changed = threading.Condition()
+        self.mutex = threading.RLock()
+        self.changed = threading.Condition(self.mutex)
         self.claims: dict[int, _Claim] = {}
         self.ready: SimpleQueue[Task | None] = SimpleQueue()  # None ends a thread.
         self.finished: list[int] = []  # The claims that the queue has yet to learn of.
@@ -2298,7 +2302,8 @@ class _QueueWorker:
         self.number = 0  # Of the last claim.
         self.is_due = True  # Whether to claim without waiting for the renewal.
         self.is_idle = threading.Event()  # Set while the queue knows of free slots, and has not called.
-        self.closing = threading.Event()  # No further task begins.
+        self.is_closing = False  # No further task begins.
+        self.rest_ends: SimpleQueue[None] = SimpleQueue()  # An item ends a thread's pause.
         self.ended = threading.Event()  # No claim is renewed.
         self.failure: BaseException | None = None
         self.warned_at = -math.inf
@@ -2330,21 +2335,22 @@ class _QueueWorker:
 
     def _close(self, failure: BaseException | None = None) -> None:
         """Lets the threads end after their present tasks. `run` then raises the first failure."""
-        with self.changed:
+        with self.mutex:
             self.failure = self.failure or failure
-            if not self.closing.is_set():
-                self.closing.set()
+            if not self.is_closing:
                 for _ in range(self.service.concurrency):
                     self.ready.put(None)
+                    self.rest_ends.put(None)
+                self.is_closing = True
                 self._claim_soon()  # The queue must not count on the free slots.
 
-    def _is_closing(self) -> bool:
+    def _must_close(self) -> bool:
         if self.service.stop.is_set():
             self._close()
-        return self.closing.is_set()
+        return self.is_closing
 
     def _claim_soon(self) -> None:
-        with self.changed:
+        with self.mutex:
             self.is_due = True
             self.changed.notify()
 
@@ -2354,8 +2360,9 @@ class _QueueWorker:
             while task := self._next_task():
                 pause = 0 if self._handle(task) else _next_pause(pause)
                 if pause:
-                    self.closing.wait(pause)
-                    with self.changed:
+                    with contextlib.suppress(Empty):
+                        self.rest_ends.get(timeout=pause)
+                    with self.mutex:
                         self.resting -= 1
                         self._claim_soon()
         except caught as failure:
@@ -2370,13 +2377,13 @@ class _QueueWorker:
         """Returns False if the task goes back to the queue. The thread then counts as resting."""
         is_finished = False
         try:
-            if not self._is_closing():
+            if not self._must_close():
                 _refuse_coroutine(self.tasks.handle(task))
                 is_finished = True
         except (Unreachable, Refused) as failure:
             _log.warning("quorate: the task %s returns to its queue; %s", task.id, failure)
         finally:
-            with self.changed:
+            with self.mutex:
                 del self.claims[task.epoch]
                 if is_finished:
                     self.finished.append(task.epoch)
@@ -2386,13 +2393,13 @@ class _QueueWorker:
         return is_finished
 
     def _call(self, task: Task) -> object:
-        with self.changed:
+        with self.mutex:
             claim = self.claims[task.epoch]
             claim.overdue_at = _lease_clock() + self.service.handler_timeout
         try:
             return self.service.handler(task)
         finally:
-            with self.changed:
+            with self.mutex:
                 claim.overdue_at = math.inf
 
     def _keep_claiming(self) -> None:
@@ -2410,7 +2417,7 @@ class _QueueWorker:
                 self.ended.wait()
             own.timeout = min(self.cluster.timeout, _CLAIM_SECONDS)
             own.patience = min(self.cluster.patience, 2 * _CLAIM_SECONDS)
-            with self.changed:
+            with self.mutex:
                 request = self._next_claim(0) | {"running": [], "leave": True}
             # If this fails, the lease expires.
             with contextlib.suppress(Refused, Unreachable):
@@ -2418,9 +2425,9 @@ class _QueueWorker:
 
     def _await_claim(self, renew_at: float) -> dict[str, Any] | None:
         """Returns the next claim once it is due, or None at the worker's end."""
-        with self.changed:
+        with self.mutex:
             while not self.ended.is_set():
-                is_closing = self._is_closing()
+                is_closing = self._must_close()
                 if self.is_due or _lease_clock() >= renew_at:
                     self.is_due = False
                     free = self.service.concurrency - len(self.claims) - self.resting
@@ -2458,14 +2465,14 @@ class _QueueWorker:
         return None
 
     def _accept(self, request: Mapping[str, Any], grant: Mapping[str, Any]) -> None:
-        with self.changed:
+        with self.mutex:
             del self.finished[:len(request["finished"])]
             for number in grant.get("lost", ()):
                 if (claim := self.claims.get(number)) and not claim.is_lost:
                     claim.is_lost = True
                     _log.warning("quorate: the task %s has lost its lease, so another worker may repeat it",
                                  claim.task.id)
-            if self._is_closing():
+            if self._must_close():
                 self.is_idle.clear()
                 self.is_due = self.is_due or bool(grant["tasks"])  # The next claim returns them.
                 return
@@ -2490,13 +2497,13 @@ class _QueueWorker:
                 if status >= 300:
                     self.ended.wait(1)  # The claim shows whether the refusal is final.
                 if status != 202:
-                    with self.changed:
+                    with self.mutex:
                         self.is_idle.clear()
                         self._claim_soon()
 
     def _report_overdue(self) -> None:
         while not self.ended.wait(_WORKER_RETRY_SECONDS):
-            with self.changed:
+            with self.mutex:
                 overdue = [claim for claim in self.claims.values() if claim.overdue_at <= _lease_clock()]
             for claim in overdue:
                 try:
@@ -2504,7 +2511,7 @@ class _QueueWorker:
                 except (Unreachable, Refused) as failure:
                     self._warn(failure)
                     continue
-                with self.changed:
+                with self.mutex:
                     if is_running and claim.overdue_at != math.inf:
                         claim.overdue_at = _lease_clock() + self.service.handler_timeout
                     else:

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Task queues and their Python workers on real nodes. The workflow is `batch` of actor_node/workflows.hpp."""
 import contextlib
+import itertools
 import os
 import re
 import signal
@@ -11,6 +12,7 @@ import time
 from collections import Counter
 from collections.abc import Callable
 from queue import SimpleQueue
+from types import FrameType
 from typing import Any
 
 from actor_effects_test import fill_disk
@@ -54,6 +56,38 @@ class Gate:
 
     def wait_for(self, count: int) -> None:
         wait_until(f"{count} tasks", lambda: len(self.tasks) >= count)
+
+
+class Interruption:
+    """Raises SystemExit at one of the points after a worker's first task where Python runs signal handlers.
+
+    Those are the start of a function and the return from a built-in one. Requests are left out.
+    """
+
+    def __init__(self, point: int) -> None:
+        self.points_left, self.tasks, self.place, self.has_exited = point, 0, "", False
+
+    def serve(self, workflow: quorate.Workflow) -> None:
+        try:
+            workflow.serve("Part", "interrupted", self.handle)
+        except SystemExit:
+            self.has_exited = True
+
+    def handle(self, _task: quorate.Task) -> int:
+        self.tasks += 1
+        if self.tasks == 2:
+            sys.setprofile(None)
+            sys.exit()
+        sys.setprofile(self.count)
+        return 1
+
+    def count(self, frame: FrameType, event: str, _argument: object) -> None:
+        name = frame.f_code.co_qualname
+        if event in ("call", "c_return") and name.startswith(("_QueueWorker.", "Condition.", "Event.")):
+            self.place = f"{event} in {name}"
+            self.points_left -= 1
+            if self.points_left < 0:
+                sys.exit()
 
 
 class QueueCase(WorkflowCase):
@@ -289,6 +323,21 @@ class FailureTest(QueueCase):
         self.assertEqual([self.batches.result(key, TIMEOUT_SECONDS) for key in ("later", "frozen")], [100, 1])
         self.assertEqual(self.begun_by("frozen"), ["frozen", "later"])
         self.assertTrue(seen.empty())
+
+    def test_a_worker_ends_wherever_a_signal_handler_raises_between_two_tasks(self) -> None:
+        self.open()
+        for point in itertools.count():
+            interruption = Interruption(point)
+            self.batches.start({"name": f"run{point}", "parts": 2})
+            worker = threading.Thread(target=interruption.serve, args=[self.client().workflow("batch")],
+                                      daemon=True)
+            worker.start()
+            worker.join(TIMEOUT_SECONDS)
+            self.assertFalse(worker.is_alive(), interruption.place)
+            self.assertTrue(interruption.has_exited)
+            if interruption.tasks == 2:
+                break
+        self.assertGreater(point, 10)
 
     def test_a_worker_that_is_told_to_stop_finishes_its_tasks_and_takes_no_more(self) -> None:
         self.open()
