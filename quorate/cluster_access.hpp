@@ -275,6 +275,13 @@ public:
   }
   [[nodiscard]] caf::expected<run_page> list_runs(const std::string& name, const std::string& keyspace,
                                                   const run_filter& filter);
+  /// Counts the runs of all shards, whatever the filter's `order`, `from` and `limit` are. It blocks like `call`.
+  template <class Flow>
+  [[nodiscard]] caf::expected<run_counts> count_runs(const std::string& name, const run_filter& filter = {}) {
+    return count_runs(name, keyspace_for<Flow>(), filter);
+  }
+  [[nodiscard]] caf::expected<run_counts> count_runs(const std::string& name, const std::string& keyspace,
+                                                     const run_filter& filter);
 
   /// Sends `control`, such as a cancel_run or a retry_run, to each run that `filter` selects, with that run's key. Returns how
   /// many have accepted it. It skips a run that rejects it, and ends at any other error. It blocks like `call`.

@@ -297,6 +297,9 @@ public:
     detail::record_result_type<Value>();
     steps_.set_status_value(detail::result_name<Value>(), encode_value(value));
   }
+  /// Sets one of up to 8 texts by which clients can search runs, such as a tenant. It stays through `restart_with`, and an empty
+  /// value removes it. The name has up to 64 letters, digits or "_-.", and the value up to 256 bytes.
+  void set_attribute(std::string_view name, std::string_view value) { steps_.set_attribute(name, value); }
   /// How long the run and its result are kept after its end: by default 7 days, and at most 10 years. Until then its key
   /// cannot start another run.
   void set_retention(flow_duration time) { steps_.set_retention(time.count()); }

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The client side of workflows: the operations of their handles, and lists of runs.
+// The client side of workflows: the operations of their handles.
 #include "quorate/workflow_handle.hpp"
 
 #include "quorate/cluster_access.hpp"
+#include "quorate/run_list.hpp"
 #include "quorate/run_waiter.hpp"
 #include "runtime/framework/effects/workflow_requests.hpp"
 #include "runtime/framework/workflows/step_kinds.hpp"
-#include "runtime/state/store_keys.hpp"
 
 #include <array>
 
@@ -27,31 +27,6 @@ step_info step_info_of(const workflow_wire::Step& step) {
           time_or_none(step.due_ms()),
           step.cancelled(),
           step.last_failure()};
-}
-
-run_info run_info_of(const workflow_wire::Report& report) {
-  const auto& run = report.run();
-  run_info info{report.key(),
-                static_cast<run_status>(run.status()),
-                run.note(),
-                run.reason(),
-                run.version(),
-                time_or_none(run.started_ms()).value_or(step_info::time{}),
-                time_or_none(run.ended_ms())};
-  if (report.has_open())
-    info.waiting = step_info_of(report.open());
-  for (const auto& step : report.journal().steps())
-    info.steps.push_back(step_info_of(step));
-  for (const auto& progress : report.progress())
-    if (progress.step() < info.steps.size())
-      info.steps[progress.step()].progress.push_back(progress.text());
-  info.status_type = run.status_type();
-  info.encoded_status = run.status_value();
-  info.waiting_signals = run.signals();
-  info.cancel_requested = run.cancel_requested();
-  info.problem = report.problem();
-  info.continues = report.continues();
-  return info;
 }
 
 template <class Message>
@@ -88,7 +63,7 @@ caf::actor spawn_run_reporter(const completed_request& done, const std::string& 
   const auto report = report_of_run(done.result);
   if (!report)
     return spawn_responder(done.system, report.error());
-  return spawn_responder(done.system, caf::make_message(run_info_of(*report)));
+  return spawn_responder(done.system, caf::make_message(detail::run_info_of(*report)));
 }
 
 /// `end` is a Run or an Ended.
@@ -174,6 +149,33 @@ workflow_wire::Control control_with(const std::string& reason, bool resend = fal
 
 }  // namespace
 
+run_info detail::run_info_of(const workflow_wire::Report& report) {
+  const auto& run = report.run();
+  run_info info{report.key(),
+                static_cast<run_status>(run.status()),
+                run.note(),
+                run.reason(),
+                run.version(),
+                time_or_none(run.started_ms()).value_or(step_info::time{}),
+                time_or_none(run.ended_ms())};
+  if (report.has_open())
+    info.waiting = step_info_of(report.open());
+  for (const auto& step : report.journal().steps())
+    info.steps.push_back(step_info_of(step));
+  for (const auto& progress : report.progress())
+    if (progress.step() < info.steps.size())
+      info.steps[progress.step()].progress.push_back(progress.text());
+  info.status_type = run.status_type();
+  info.encoded_status = run.status_value();
+  info.waiting_signals = run.signals();
+  info.cancel_requested = run.cancel_requested();
+  info.problem = report.problem();
+  info.continues = report.continues();
+  for (const auto& attribute : run.attributes())
+    info.attributes.emplace(attribute.name(), attribute.value());
+  return info;
+}
+
 std::string to_string(run_status status) {
   constexpr std::array names{"running", "stopped", "completed", "failed", "cancelled", "terminated"};
   return static_cast<std::size_t>(status) < names.size() ? names[static_cast<std::size_t>(status)]
@@ -230,63 +232,6 @@ handle_operation detail::with_later_response(handle_operation signal, const std:
     return encoded;
   };
   return signal;
-}
-
-caf::expected<run_page> cluster_access::list_runs(const std::string& name, const std::string& keyspace,
-                                                  const run_filter& filter) {
-  if (filter.limit == 0 || filter.limit > limits::listed_runs_max)
-    return detail::to_error({errc::invalid_command, "run_filter::limit must be from 1 to 1000"});
-  workflow_wire::List list;
-  if (!filter.prefix.empty()) {
-    list.add_ranges()->set_from(filter.prefix);
-    if (const auto last = filter.prefix.find_last_not_of('\xff'); last != std::string::npos)
-      list.mutable_ranges(0)->set_to(store_keys::end_of(filter.prefix.substr(0, last + 1)));
-  }
-  for (const auto status : filter.statuses)
-    list.add_statuses(static_cast<workflow_wire::Status>(status));
-  list.set_check(filter.check);
-  list.set_with_steps(true);
-  run_page page{{}, filter.from};
-  while (page.next && page.runs.size() < filter.limit) {
-    list.set_from(*page.next);
-    list.set_limit(filter.limit - static_cast<std::uint32_t>(page.runs.size()));
-    const auto responses =
-        ask_groups(keyspace, workflow_request(name, workflow_messages::list, {}, list).body.view().substr(1));
-    if (!responses && error_cause(responses.error()) == to_string(errc::forbidden) && list.with_steps()) {
-      list.clear_with_steps();
-      continue;
-    }
-    if (!responses)
-      return responses.error();
-    const auto merged =
-        merge_listings(std::vector<std::string_view>{responses->begin(), responses->end()}, list.limit());
-    if (!merged)
-      return detail::to_error(unreadable_result());
-    for (const auto& report : merged->runs())
-      page.runs.push_back(run_info_of(report));
-    page.next = merged->has_next() ? std::optional{merged->next()} : std::nullopt;
-  }
-  return page;
-}
-
-caf::expected<std::size_t>
-cluster_access::for_each_run(const std::string& name, const std::string& keyspace, run_filter filter,
-                             const std::function<caf::error(const std::string& key)>& send) {
-  std::size_t accepted = 0;
-  for (;;) {
-    const auto page = list_runs(name, keyspace, filter);
-    if (!page)
-      return page.error();
-    for (const auto& run : page->runs) {
-      const auto error = send(run.key);
-      if (error && error_cause(error) != to_string(errc::precondition_failed))
-        return error;
-      accepted += error ? 0U : 1U;
-    }
-    if (!page->next)
-      return accepted;
-    filter.from = *page->next;
-  }
 }
 
 }  // namespace quorate

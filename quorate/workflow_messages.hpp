@@ -16,6 +16,7 @@
 #include <caf/allowed_unsafe_message_type.hpp>
 
 #include <chrono>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -62,7 +63,8 @@ struct run_info {
   std::string problem = {};  ///< see run_filter::check
   bool continues = false;    ///< `problem` is only a changed message, which does not stop the run
   std::string status_type = {};
-  std::string encoded_status = {};  ///< only from `show_run`
+  std::string encoded_status = {};                     ///< only from `show_run`
+  std::map<std::string, std::string> attributes = {};  ///< see flow::set_attribute
 
   /// Returns the value of `flow::set_status_value`, or nothing if the run has none of this type.
   template <class Value>
@@ -116,10 +118,26 @@ struct erase_run {
   std::string key;
 };
 
-/// Selects runs for `cluster_access::list_runs`.
+enum class run_order : std::uint8_t {
+  key,
+  started,  ///< the latest first
+  ended,    ///< likewise, and only the runs that have ended
+};
+
+/// From the first time on, and before the second. Either may be left out.
+struct time_range {
+  std::optional<std::chrono::system_clock::time_point> from = {};
+  std::optional<std::chrono::system_clock::time_point> before = {};
+};
+
+/// Selects runs for `cluster_access::list_runs` and `count_runs`. A run must meet all conditions.
 struct run_filter {
   std::string prefix = {};                ///< of their keys; the user needs `read` for all keys with it
   std::vector<run_status> statuses = {};  ///< none: all
+  std::map<std::string, std::string> attributes = {};
+  time_range started = {};
+  time_range ended = {};
+  std::optional<run_order> order = {};  ///< by default the time that has a range, or else the key
   /// Only the unfinished runs that the responding nodes' program cannot replay, or replays with other messages.
   bool check = false;
   std::string from = {};      ///< run_page::next
@@ -127,8 +145,13 @@ struct run_filter {
 };
 
 struct run_page {
-  std::vector<run_info> runs;  ///< in the order of their keys
+  std::vector<run_info> runs;
   std::optional<std::string> next = {};
+};
+
+struct run_counts {
+  std::uint64_t total = 0;
+  std::map<run_status, std::uint64_t> by_status = {};  ///< has every status
 };
 
 /// An error with which a worker fails a task's step at once, instead of having the task repeated.

@@ -76,6 +76,7 @@ struct checkout {
   std::string run(const Place& place, quorate::flow& flow) const {
     if (place.price < 0 || place.seconds_to_pay > 31'536'000)
       throw quorate::rejection{"the price is negative, or the time to pay exceeds a year"};
+    flow.set_attribute("customer", place.customer);
     flow.discard_signals<Pay>();  // a second or late one takes no money
     if (!flow.ask<amounts>("stock", Add{place.item, -1}))
       return fail(flow, place, "sold out");

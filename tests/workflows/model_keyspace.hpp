@@ -40,6 +40,26 @@ public:
     return apply(*shards_.front(), quorate::encode_effects_request(request), quorate::command_kind::machine);
   }
 
+  /// Returns each shard's response to a query.
+  std::vector<std::string> ask_all(const quorate::actor_request& query) {
+    std::vector<std::string> responses;
+    for (auto& one : shards_) {
+      auto answer = one->host.query(query.body.view().substr(1), one->rows);
+      REQUIRE_MESSAGE(answer.code == quorate::errc::ok, answer.body);
+      responses.push_back(std::move(answer.body));
+    }
+    return responses;
+  }
+  /// As `quorate erase` does.
+  void erase_key(const std::string& actor, const std::string& key) {
+    quorate::effect_wire::Request request;
+    request.mutable_repair()->set_action(quorate::effect_wire::Repair::ERASE_KEYS);
+    request.mutable_repair()->mutable_of()->set_actor(actor);
+    request.mutable_repair()->mutable_of()->set_key(key);
+    apply(shard_of(actor + '/' + key), quorate::encode_effects_request(request),
+          quorate::command_kind::machine);
+  }
+
   /// Runs the due timers of each shard, prunes it, and with this probability delivers its letters.
   void step(quorate::prng& random, double delivery_percent = 100) {
     for (auto& one : shards_) {

@@ -100,6 +100,9 @@ private:
   return head.has_task_adoption() && head.letters() < limits::outbox_letters_max / 2 &&
          head.letter_bytes() < limits::outbox_bytes_max / 2;
 }
+[[nodiscard]] inline bool is_upgrading_workflows(const effect_wire::Head& head) {
+  return is_adopting_tasks(head) || head.has_run_indexing();
+}
 
 /// What the name rows of all timers of an actor start with, and of those with one key.
 [[nodiscard]] std::string timer_names_of(std::string_view actor);

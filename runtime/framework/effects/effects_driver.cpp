@@ -196,7 +196,7 @@ std::optional<duration> effects_driver::until_next_timer(std::span<const member>
 void effects_driver::run_timers(std::span<const member> members, duration patience, time_point now,
                                 output& out) {
   const auto has_letters =
-      (head_.inbox_first() < head_.inbox_next() || is_adopting_tasks(head_)) && !head_.awaits_split();
+      (head_.inbox_first() < head_.inbox_next() || is_upgrading_workflows(head_)) && !head_.awaits_split();
   const auto wait = has_letters ? duration{0} : until_next_timer(members);
   out.busy = wait && *wait < awake_before_timer;
   if (wait != duration{0}) {

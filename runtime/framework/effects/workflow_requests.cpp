@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/framework/effects/workflow_requests.hpp"
 
+#include "actors/crc32c.hpp"
 #include "runtime/encoding/base64.hpp"
-#include "runtime/framework/effects/merged_pages.hpp"
+#include "runtime/framework/effects/effect_rows.hpp"
+#include "runtime/framework/replicated/collection.hpp"
 
 #include <algorithm>
 #include <format>
@@ -33,12 +35,24 @@ bool is_query_of_queue(const actor_envelope& query) {
   return query.message_name == workflow_messages::show && is_queue_message(query.message);
 }
 
+/// A token is an Event with only the run and the task. Its position is a checksum, which the tokens of 0.6.0 lack.
+std::string token_bytes(const effect_wire::Event& event, bool has_checksum) {
+  effect_wire::Event token;
+  token.mutable_from()->set_actor(event.from().actor());
+  token.mutable_from()->set_key(event.from().key());
+  *token.mutable_task() = event.task();
+  if (has_checksum)
+    token.set_position(crc32c(token.SerializeAsString()));
+  return token.SerializeAsString();
+}
+
 }  // namespace
 
 std::vector<detail::collection_split> workflow_split_rules() {
   using split = detail::collection_split;
   return {{std::string{stopped_runs_map}, split::method::by_key, split::key_form::raw},
-          {std::string{task_runs_map}, split::method::by_key, split::key_form::raw}};
+          {std::string{task_runs_map}, split::method::by_key, split::key_form::raw},
+          {std::string{run_index_map}, split::method::by_key, split::key_form::at_offset}};
 }
 
 actor_request workflow_request(std::string_view workflow, std::string_view message,
@@ -97,6 +111,11 @@ std::optional<std::vector<access_need>> workflow_query_needs(const actor_envelop
   return needs;
 }
 
+workflow_wire::Run read_run(const handler_call& call) {
+  const auto row = detail::collection::of_entity(call, detail::collection::kind::value, run_value).get({});
+  return effect_rows::parse<workflow_wire::Run>(row.value_or(""));
+}
+
 actor_request task_check_request(std::string_view workflow, std::string_view key,
                                  const effect_wire::Ticket& task) {
   workflow_wire::Show show;
@@ -135,19 +154,16 @@ std::optional<workflow_wire::TaskState> task_state_in(std::string_view response)
 }
 
 std::string task_token(const effect_wire::Event& event) {
-  effect_wire::Event token;
-  token.mutable_from()->set_actor(event.from().actor());
-  token.mutable_from()->set_key(event.from().key());
-  *token.mutable_task() = event.task();
-  return encoding::to_base64(token.SerializeAsString());
+  return encoding::to_base64(token_bytes(event, true));
 }
 
 std::optional<effect_wire::Event> parse_task_token(std::string_view workflow, std::string_view token) {
   const auto bytes = encoding::from_base64(token);
   effect_wire::Event event;
   if (!bytes || !event.ParseFromString(*bytes) || !event.task().has_ticket() ||
-      event.from().actor() != workflow)
+      event.from().actor() != workflow || *bytes != token_bytes(event, event.position() != 0))
     return std::nullopt;
+  event.clear_position();
   return event;
 }
 
@@ -155,12 +171,6 @@ std::string task_id(const effect_wire::Ticket& ticket) {
   const auto id = std::format("task-{:x}-{}-{}", ticket.run(), ticket.step(), ticket.item());
   // After a restore, the run may send another task at this position.
   return ticket.first_digest() == 0 ? id : std::format("{}-{:x}", id, ticket.first_digest());
-}
-
-std::optional<workflow_wire::Listing> merge_listings(std::span<const std::string_view> pages,
-                                                     std::uint32_t limit) {
-  return merge_pages(pages, limit, &workflow_wire::Listing::mutable_runs,
-                     [](const auto& run) -> const std::string& { return run.key(); });
 }
 
 }  // namespace quorate

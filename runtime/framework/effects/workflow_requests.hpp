@@ -23,14 +23,17 @@ inline constexpr std::uint32_t lasting_signal_keys_level = 10;
 inline constexpr std::uint32_t strict_runs_level = 10;
 /// The feature level from which tasks wait in queues, and are no events.
 inline constexpr std::uint32_t task_queues_level = 10;
+/// The feature level of the index of runs, and of their attributes.
+inline constexpr std::uint32_t run_search_level = 10;
 
 /// The value of an entity that holds its Run.
 inline constexpr std::string_view run_value = "run";
 /// The map of an entity whose keys are the IDs of the awaited signals that its run has had.
 inline constexpr std::string_view known_signals_map = "signal IDs";
-/// The only maps of a workflow that belong to no entity. Their keys are those of runs.
+/// The only maps of a workflow that belong to no entity. The keys of the first two are those of runs.
 inline constexpr std::string_view stopped_runs_map = "stopped runs";
 inline constexpr std::string_view task_runs_map = "runs with tasks";
+inline constexpr std::string_view run_index_map = "index";
 /// The rules by which a split divides them.
 [[nodiscard]] std::vector<detail::collection_split> workflow_split_rules();
 
@@ -43,6 +46,9 @@ inline constexpr std::uint32_t run_signals_max = 1'000;  ///< that wait
 inline constexpr int run_waiters_max = 100;
 inline constexpr std::size_t run_text_bytes_max = 1'024;  ///< of a reason or a status
 inline constexpr std::uint32_t listed_runs_max = 1'000;
+inline constexpr std::size_t run_attributes_max = 8;
+inline constexpr std::size_t attribute_name_bytes_max = 64;
+inline constexpr std::size_t attribute_value_bytes_max = 256;
 inline constexpr int started_steps_max = 256;  ///< that are open
 inline constexpr std::size_t wait_subjects_max = 1'000;
 inline constexpr std::size_t status_value_bytes_max = std::size_t{16} << 10;
@@ -79,8 +85,21 @@ inline constexpr std::string_view queue_message_tag{"\0\0", 2};
 /// Returns the rights that allow a Show without `admin`, or a List without `read` for all keys. Nothing if there are none.
 [[nodiscard]] std::optional<std::vector<access_need>> workflow_query_needs(const actor_envelope& query);
 
+inline void add_attribute(google::protobuf::RepeatedPtrField<workflow_wire::Attribute>& all,
+                          const std::string& name, const std::string& value) {
+  auto& added = *all.Add();
+  added.set_name(name);
+  added.set_value(value);
+}
+
+/// Returns the run with the call's key, which is empty if there is none.
+[[nodiscard]] workflow_wire::Run read_run(const handler_call& call);
+
+[[nodiscard]] inline bool has_ended(workflow_wire::Status status) {
+  return status != workflow_wire::RUNNING && status != workflow_wire::STOPPED;
+}
 [[nodiscard]] inline bool has_ended(const workflow_wire::Run& run) {
-  return run.status() != workflow_wire::RUNNING && run.status() != workflow_wire::STOPPED;
+  return has_ended(run.status());
 }
 
 /// Encodes the query whether the run still waits for this attempt of a task.
@@ -102,15 +121,11 @@ inline constexpr std::string_view queue_message_tag{"\0\0", 2};
 
 /// Returns the text by which a worker names this task. It is no credential: the worker's rights are checked.
 [[nodiscard]] std::string task_token(const effect_wire::Event& event);
-/// Returns an event with only `from` and `task`, or nothing unless the token is one of this workflow.
+/// Returns an event with only `from` and `task`, or nothing unless the token is an undamaged one of this workflow.
 [[nodiscard]] std::optional<effect_wire::Event> parse_task_token(std::string_view workflow,
                                                                  std::string_view token);
 
 /// Returns the ID of a task, which all its attempts share.
 [[nodiscard]] std::string task_id(const effect_wire::Ticket& ticket);
-
-/// Joins the encoded pages of all shards into one of at most `limit` runs. Nothing if one is malformed.
-[[nodiscard]] std::optional<workflow_wire::Listing> merge_listings(std::span<const std::string_view> pages,
-                                                                   std::uint32_t limit);
 
 }  // namespace quorate

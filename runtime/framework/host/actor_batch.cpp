@@ -20,7 +20,7 @@
 #include "runtime/framework/host/key_erasure.hpp"
 #include "runtime/framework/host/program_schema.hpp"
 #include "runtime/framework/host/queue_host.hpp"
-#include "runtime/framework/host/task_adoption.hpp"
+#include "runtime/framework/host/workflow_upgrade.hpp"
 #include "runtime/framework/replicated/actor_features.hpp"
 #include "runtime/framework/replicated/handler_level.hpp"
 #include "runtime/framework/replicated/pool_interface.hpp"
@@ -404,8 +404,8 @@ bool actor_batch::tick(std::uint32_t node, std::uint64_t time_ms) {
   const auto before = read_effects_head(state_);
   if (before.paused() || before.awaits_split())
     return false;
-  if (before.has_task_adoption())
-    continue_task_adoption(state_, at_, time_ms, node);
+  if (is_upgrading_workflows(before))
+    continue_workflow_upgrade(state_, at_, time_ms, node);
   auto is_unfinished = false;
   for (const auto of_timers : {true, false}) {
     work_ = {};

@@ -15,7 +15,7 @@
 #include "runtime/framework/host/entity_admin.hpp"
 #include "runtime/framework/host/program_schema.hpp"
 #include "runtime/framework/host/queue_host.hpp"
-#include "runtime/framework/host/task_adoption.hpp"
+#include "runtime/framework/host/workflow_upgrade.hpp"
 #include "runtime/framework/replicated/actor_features.hpp"
 
 namespace quorate {
@@ -165,6 +165,7 @@ machine_answer actor_host::query(std::string_view request, const store_view& vie
   call.definition = actor;
   call.is_in_keyspace = !keyspace_.empty();
   call.fault = &fault;
+  call.shards = shards_;
   if (feature.has_foreign_rows)
     call.is_foreign = foreign_row_test(shard_, shards_, view);
   if (actor->workflow != nullptr && is_for_queue(*envelope))
@@ -373,7 +374,7 @@ feature_set actor_host::features() const {
 
 void actor_host::enable(const feature_set& common, machine_state& state) const {
   if (state.level() >= task_queues_level && level_for_queries(state) < task_queues_level)
-    begin_task_adoption(state);
+    begin_workflow_upgrade(state);
   note_level(state);
   for (const auto& [feature, version] : common)
     if (const auto before = actor_features::read(state, feature); version > before.version) {

@@ -334,9 +334,10 @@ void inherit_actor_rows(std::span<const replicated_actor> actors, const group_lo
     pruning.set_keeps_misplaced_of(earlier_shards);
   for (const auto& [actor, own] : rules)
     for (const auto& rule : own) {
-      // Members of earlier releases lack this rule, and must store the same.
-      if (rule.keys == collection_split::key_form::raw && rule.name == task_runs_map &&
-          rows.level() < run_control_level)
+      // Members of earlier releases lack these rules, and must store the same.
+      if ((rule.keys == collection_split::key_form::raw && rule.name == task_runs_map &&
+           rows.level() < run_control_level) ||
+          (rule.keys == collection_split::key_form::at_offset && rows.level() < run_search_level))
         continue;
       if (rule.how == collection_split::method::by_key) {
         add_pruned_map(pruning, actor, rule);

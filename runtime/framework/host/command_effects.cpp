@@ -11,6 +11,7 @@
 #include "runtime/framework/effects/singleton_leases.hpp"
 #include "runtime/framework/effects/workflow_requests.hpp"
 #include "runtime/framework/host/key_erasure.hpp"
+#include "runtime/framework/queues/queue_requests.hpp"
 #include "runtime/framework/replicated/actor_features.hpp"
 #include "runtime/framework/replicated/pool_interface.hpp"
 #include "runtime/framework/replicated/trace_link.hpp"
@@ -456,13 +457,11 @@ effect_wire::Event command_effects::make_task(const handler_call& by, outgoing_m
   return made;
 }
 
-void command_effects::send_to_key(const handler_call& by, std::string key, std::string body) {
-  effect_wire::Letter letter;
-  *letter.mutable_to() = address_of(by);
-  letter.mutable_to()->set_key(std::move(key));
-  letter.set_type(std::string{workflow_messages::wake});
-  letter.set_body(std::move(body));
-  post_letter(tables(), at_, std::move(letter), cause_.identity);
+void command_effects::send_to_queue(const handler_call& by, std::string_view queue,
+                                    const queue_wire::Message& message) {
+  auto to = address_of(by);
+  to.set_key(queue_key(queue));
+  post_letter(tables(), at_, queue_letter(std::move(to), message), cause_.identity);
 }
 
 void command_effects::publish(const handler_call& by, outgoing_message event,

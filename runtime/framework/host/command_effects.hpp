@@ -10,6 +10,10 @@
 
 namespace quorate {
 
+namespace queue_wire {
+class Message;
+}  // namespace queue_wire
+
 /// The group that a machine runs in.
 struct group_location {
   std::string keyspace = {};  ///< empty: group 0
@@ -126,8 +130,8 @@ public:
   /// Checks and counts an event as `publish` does, and returns it instead, for a queue. A full outbox refuses it.
   [[nodiscard]] effect_wire::Event make_task(const handler_call& by, outgoing_message event,
                                              effect_wire::Task task);
-  /// Sends a built-in message to another key of the call's workflow. No limit holds it up.
-  void send_to_key(const handler_call& by, std::string key, std::string body);
+  /// Sends a message to a queue of the call's workflow. No limit holds it up.
+  void send_to_queue(const handler_call& by, std::string_view queue, const queue_wire::Message& message);
   /// If the message asks for the end of a run, returns the letter for `post` that answers it, and `save` does not.
   [[nodiscard]] std::optional<effect_wire::Letter> defer_answer();
   void post(effect_wire::Letter answer);

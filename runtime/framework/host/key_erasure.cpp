@@ -2,6 +2,7 @@
 #include "runtime/framework/host/key_erasure.hpp"
 
 #include "actors/wording.hpp"
+#include "runtime/framework/effects/run_index.hpp"
 #include "runtime/framework/effects/workflow_requests.hpp"
 #include "runtime/framework/host/actor_split.hpp"
 #include "runtime/framework/host/entity_admin.hpp"
@@ -40,8 +41,8 @@ std::vector<std::string> keys_with_prefix(const handler_call& call, const std::s
 }
 
 bool has_unfinished_run(const handler_call& call) {
-  const auto row = detail::collection::of_entity(call, detail::collection::kind::value, run_value).get({});
-  return row && !has_ended(effect_rows::parse<workflow_wire::Run>(*row));
+  const auto run = read_run(call);
+  return run.id() != 0 && !has_ended(run);
 }
 
 }  // namespace
@@ -89,8 +90,10 @@ machine_answer erase_keys(const effect_wire::Repair& request, machine_state& row
     call.key = key;
     result.set_count(result.count() + (detail::collection::first_entity(call, key) == key ? 1 : 0));
     marks.erase(owner);
-    if (is_workflow)
+    if (is_workflow) {
       signal_ids += keep_signal_ids(call, owner, marks);
+      run_index::update(call, run_index::entry_of(read_run(call)), std::nullopt);
+    }
     detail::collection::clear_entity(call);
     tables.cancel_all(owner);
   }

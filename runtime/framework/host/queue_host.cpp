@@ -30,14 +30,6 @@ bool has_its_carrier(const queue_wire::Message& message, std::string_view name) 
          (message.has_configure() && name == workflow_messages::terminate);
 }
 
-effect_wire::Letter queue_letter(const effect_wire::Address& queue, const queue_wire::Message& message) {
-  effect_wire::Letter letter;
-  *letter.mutable_to() = queue;
-  letter.set_type(std::string{workflow_messages::wake});
-  letter.set_body(encode_queue_message(message));
-  return letter;
-}
-
 /// No limit of the outbox or of the events holds these up, because they make room.
 void carry_out_queue_effects(const queue_effects& effects, const effect_wire::Address& queue,
                              std::string_view name, machine_state& rows, effect_tables& tables,

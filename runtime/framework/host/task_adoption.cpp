@@ -4,7 +4,6 @@
 #include "runtime/framework/effects/shard_lineage.hpp"
 #include "runtime/framework/host/queue_host.hpp"
 #include "runtime/framework/queues/queue_requests.hpp"
-#include "runtime/framework/replicated/actor_features.hpp"
 #include "runtime/framework/replicated/collection.hpp"
 #include "runtime/state/store_keys.hpp"
 
@@ -21,20 +20,6 @@ constexpr std::size_t adoption_rows_max = 2'048;
 constexpr std::size_t adoption_bytes_max = std::size_t{1} << 20;
 constexpr std::size_t adoption_letters_max = 256;
 
-/// In the order of their rows.
-std::vector<std::string> enabled_workflows(const store_view& rows) {
-  std::vector<std::string> actors;
-  rows.scan(actor_features::rows, actor_features::rows_end, [&](std::string_view key, std::string_view) {
-    if (const auto feature = key.substr(actor_features::rows.size()); actor_features::is_actor(feature))
-      actors.emplace_back(feature);
-    return true;
-  });
-  std::erase_if(actors, [&](const auto& actor) {
-    return actor_features::version_for_actors(rows, actor, workflow_messages::wake) == 0;
-  });
-  return actors;
-}
-
 class adoption_step {
 public:
   adoption_step(machine_state& rows, effect_tables& tables, const group_location& at)
@@ -46,8 +31,7 @@ public:
               });
   }
 
-  void run() {
-    const auto workflows = enabled_workflows(rows_);
+  void run(std::span<const std::string> workflows) {
     if (!examine(std::string{effect_rows::event},
                  [&](std::string_view, std::string_view row) { adopt_event(row); }))
       return;
@@ -95,10 +79,7 @@ private:
     if (!event.has_task() || is_foreign_event(tables_.head(), event))
       return;
     const auto from = event.from();
-    const handler_call call{from.actor(), from.key(), {}, rows_};
-    const auto stored =
-        detail::collection::of_entity(call, detail::collection::kind::value, run_value).get({});
-    const auto run = effect_rows::parse<workflow_wire::Run>(stored.value_or(""));
+    const auto run = read_run({from.actor(), from.key(), {}, rows_});
     if (run.id() != event.task().ticket().run() || has_ended(run))
       return;
     queue_wire::Message::Adopt adopt;
@@ -111,17 +92,15 @@ private:
   }
 
   void post(const std::string& workflow, std::string_view key, queue_wire::Message::Adopt adopt) {
-    effect_wire::Letter letter;
-    letter.mutable_to()->set_actor(workflow);
-    letter.mutable_to()->set_key(std::string{key});
-    letter.mutable_to()->set_keyspace(at_.keyspace);
-    if (!at_.holds(letter.to()))
+    effect_wire::Address run;
+    run.set_actor(workflow);
+    run.set_key(std::string{key});
+    run.set_keyspace(at_.keyspace);
+    if (!at_.holds(run))
       return;
     queue_wire::Message message;
     *message.mutable_adopt() = std::move(adopt);
-    letter.set_type(std::string{workflow_messages::wake});
-    letter.set_body(encode_queue_message(message));
-    post_letter(tables_, at_, std::move(letter), tables_.head().event_last());
+    post_letter(tables_, at_, queue_letter(std::move(run), message), tables_.head().event_last());
     ++letters_;
   }
 
@@ -135,24 +114,9 @@ private:
 
 }  // namespace
 
-void begin_task_adoption(machine_state& rows) {
-  effect_tables tables{rows};
-  if (tables.head().now_ms() == 0 || enabled_workflows(rows).empty())
-    return;
-  tables.head().set_task_adoption(std::string{effect_rows::event});
-  tables.save();
-}
-
-void continue_task_adoption(machine_state& rows, const group_location& at, std::uint64_t time_ms,
-                            std::uint32_t node) {
-  effect_tables tables{rows};
-  if (!is_adopting_tasks(tables.head()))
-    return;
-  tables.advance_time(time_ms);
-  adoption_step{rows, tables, at}.run();
-  tables.head().set_ticks(tables.head().ticks() + 1);
-  tables.head().set_ticker(node);
-  tables.save();
+void adopt_earlier_tasks(machine_state& rows, effect_tables& tables, const group_location& at,
+                         std::span<const std::string> workflows) {
+  adoption_step{rows, tables, at}.run(workflows);
 }
 
 }  // namespace quorate

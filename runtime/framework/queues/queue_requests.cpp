@@ -52,6 +52,14 @@ std::string encode_queue_message(const queue_wire::Message& message) {
   return bytes;
 }
 
+effect_wire::Letter queue_letter(effect_wire::Address to, const queue_wire::Message& message) {
+  effect_wire::Letter letter;
+  *letter.mutable_to() = std::move(to);
+  letter.set_type(std::string{workflow_messages::wake});
+  letter.set_body(encode_queue_message(message));
+  return letter;
+}
+
 std::optional<queue_wire::Message> parse_queue_message(std::string_view body) {
   if (!is_queue_message(body))
     return std::nullopt;

@@ -43,6 +43,8 @@ inline constexpr std::string_view worker_wake_type = "quorate.queue.Wake";
 [[nodiscard]] std::string worker_key(std::string_view queue, std::string_view worker);
 
 [[nodiscard]] std::string encode_queue_message(const queue_wire::Message& message);
+/// `to` is a queue or a run.
+[[nodiscard]] effect_wire::Letter queue_letter(effect_wire::Address to, const queue_wire::Message& message);
 /// Nothing if the body is no queue_wire::Message.
 [[nodiscard]] std::optional<queue_wire::Message> parse_queue_message(std::string_view body);
 

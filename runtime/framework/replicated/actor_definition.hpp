@@ -56,8 +56,9 @@ struct inspected_type;
 /// How one of an actor's own maps or values is divided among more shards; see quorate/split.hpp.
 struct collection_split {
   enum class method : std::uint8_t { by_key, copied, first };
-  /// How the keys of a map begin with the key of a message. The numbers are stored. Only the library's own maps are `raw`.
-  enum class key_form : std::uint8_t { string = 0, integer = 1, raw = 2 };
+  /// How the keys of a map begin with the key of a message. The numbers are stored. Only the library's own maps have the last two
+  /// forms: the whole key, or its end from the offset that its first two bytes give.
+  enum class key_form : std::uint8_t { string = 0, integer = 1, raw = 2, at_offset = 3 };
 
   std::string name;
   method how = method::by_key;
@@ -105,6 +106,7 @@ struct handler_call {
   bool is_in_keyspace = false;
   /// Set if a client has sent the message, which must then have no unknown field. It gets the reason why it is malformed.
   std::string* fault = nullptr;
+  std::uint32_t shards = 1;  ///< set for a query
 };
 
 /// One `on` overload of an actor's class.

@@ -66,7 +66,7 @@ inline constexpr std::string_view rows_end = "\x01";
 [[nodiscard]] inline std::optional<std::string> split_rule(std::string_view actor,
                                                            const detail::collection_split& rule) {
   using split = detail::collection_split;
-  if (rule.keys == split::key_form::raw)
+  if (rule.keys >= split::key_form::raw)
     return std::nullopt;
   auto feature = std::string{actor}.append("@").append(split_method(rule)).append(":");
   constexpr std::string_view digits = "0123456789abcdef";

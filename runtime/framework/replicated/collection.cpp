@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/framework/replicated/collection.hpp"
 
+#include "actors/bytes.hpp"
 #include "actors/joined_key.hpp"
 #include "actors/wording.hpp"
 #include "runtime/framework/replicated/handler_level.hpp"
@@ -161,6 +162,10 @@ void collection::erase_range(std::string_view from, const std::optional<std::str
 std::optional<std::string> leading_message_key(std::string_view encoded, collection_split::key_form form) {
   if (form == collection_split::key_form::raw)
     return std::string{encoded};
+  if (form == collection_split::key_form::at_offset) {
+    const auto offset = byte_reader{encoded}.little<std::uint16_t>();
+    return offset <= encoded.size() ? std::optional{std::string{encoded.substr(offset)}} : std::nullopt;
+  }
   try {
     if (form == collection_split::key_form::string)
       return take_key_string(encoded);

@@ -210,6 +210,12 @@ void run_progress::go_on() {
     return stop(std::string{suspended_run_text} + *guard->replay_refusal());
   auto replayed = replay_run(flow_, call_.key.value(), store_, now_ms_, replay_purpose::turn);
   run_.set_is_at_limit(replayed.is_at_limit);
+  // Also if the run stops, so that a search finds it.
+  if (replayed.attributes) {
+    run_.clear_attributes();
+    for (const auto& [name, value] : *replayed.attributes)
+      add_attribute(*run_.mutable_attributes(), name, value);
+  }
   // See `handle_exception`.
   if (replayed.how != replay_result::ending::thrown || !effects_.is_for_client() || is_new_ || was_stopped_)
     for (const auto& line : replayed.lines)

@@ -2,16 +2,22 @@
 #include "runtime/framework/workflows/run_queries.hpp"
 
 #include "runtime/framework/effects/effect_tables.hpp"
+#include "runtime/framework/effects/run_index.hpp"
+#include "runtime/framework/effects/run_search.hpp"
+#include "runtime/framework/host/actor_placement.hpp"
+#include "runtime/framework/workflows/run_finder.hpp"
 #include "runtime/framework/workflows/run_journal.hpp"
 #include "runtime/framework/workflows/run_tasks.hpp"
 
 #include <algorithm>
+#include <cmath>
 
 namespace quorate {
 
 namespace {
 
 constexpr std::size_t examined_runs_max = 4'096;
+constexpr int shown_tasks_max = 100;
 constexpr std::uint64_t replayed_bytes_max = std::uint64_t{32} << 20;
 
 /// Returns why this program cannot continue the run, or an empty text.
@@ -35,7 +41,11 @@ void add_journal(workflow_wire::Report& report, const run_store& stored) {
     *report.mutable_journal()->add_steps() = journal.state_at(position);
   stored.for_each_open_step([&](const workflow_wire::Step& step) {
     for (int item = 0; item < step.items_size(); ++item) {
-      if (!step.items(item).has_progress() || step.items(item).done())
+      if (step.items(item).done())
+        continue;
+      if (step.kind() == workflow_wire::Step::PERFORM && report.tasks_size() < shown_tasks_max)
+        *report.add_tasks() = stored.ticket_of(step, item);
+      if (!step.items(item).has_progress())
         continue;
       auto& progress = *report.add_progress();
       progress.set_step(stored.position_of(step));
@@ -54,13 +64,44 @@ std::vector<effect_wire::Ticket> queued_tasks_of(const run_store& stored, const 
   return tickets;
 }
 
+/// How many of the next `limit` runs of all shards one shard has, in all but a few cases.
+std::uint32_t likely_share(std::uint32_t limit, std::uint32_t shards) {
+  const auto mean = static_cast<double>(limit) / shards;
+  return std::min(limit, static_cast<std::uint32_t>(mean + (2 * std::sqrt(mean))) + 2);
+}
+
+workflow_wire::Listing::Index state_of_index(const store_view& rows) {
+  if (level_for_queries(rows) < run_search_level)
+    return workflow_wire::Listing::ABSENT;
+  return read_effects_head(rows).has_run_indexing() ? workflow_wire::Listing::INCOMPLETE
+                                                    : workflow_wire::Listing::COMPLETE;
+}
+
 class run_lister {
 public:
   run_lister(const workflow_definition& flow, const handler_call& call, const workflow_wire::List& wanted)
       : flow_(flow), call_(call), wanted_(wanted), now_ms_(effects_of(call).now_ms()),
-        limit_(std::clamp(wanted.limit(), 1U, limits::listed_runs_max)) {}
+        limit_(likely_share(std::clamp(wanted.limit(), 1U, limits::listed_runs_max),
+                            wanted.is_shared() ? call.shards : 1)) {}
 
-  [[nodiscard]] workflow_wire::Listing list() && {
+  [[nodiscard]] workflow_wire::Listing list_from_index() && {
+    const auto examines_runs = wanted_.check() || wanted_.task_waited_ms() != 0;
+    auto found = find_runs(call_, wanted_, examines_runs ? examined_runs_max : limit_);
+    for (auto& position : found.positions) {
+      if (is_full()) {
+        found.next = std::move(position);
+        break;
+      }
+      if (auto* report = examine(std::string{run_index::key_at(wanted_.order(), position)});
+          report != nullptr && wanted_.order() != workflow_wire::List::KEY)
+        report->set_position(std::move(position));
+    }
+    if (found.next)
+      page_.set_next(std::move(*found.next));
+    return std::move(page_);
+  }
+
+  [[nodiscard]] workflow_wire::Listing list_by_key() && {
     auto from = wanted_.from();
     if (wanted_.ranges().empty())
       add_range(from, {});
@@ -73,6 +114,11 @@ public:
   }
 
 private:
+  [[nodiscard]] bool is_full() const {
+    return std::cmp_equal(page_.runs_size(), limit_) || examined_ == examined_runs_max ||
+           bytes_ > replayed_bytes_max;
+  }
+
   [[nodiscard]] std::optional<std::string> first_key(const std::string& from) const {
     const auto is_for_tasks = wanted_.task_waited_ms() != 0;
     if (!is_for_tasks && (wanted_.statuses_size() != 1 || wanted_.statuses(0) != workflow_wire::STOPPED))
@@ -85,27 +131,28 @@ private:
   /// Moves `from` past the keys that it has examined.
   void add_range(std::string& from, const std::string& to) {
     for (auto key = first_key(from); key && (to.empty() || *key < to); key = first_key(from)) {
-      if (static_cast<std::uint32_t>(page_.runs_size()) == limit_ || examined_++ == examined_runs_max ||
-          bytes_ > replayed_bytes_max)
+      if (is_full())
         return page_.set_next(*key);
       examine(*key);
       from = *key + '\0';
     }
   }
 
-  void examine(const std::string& key) {
+  /// Returns the run's report if it has added one.
+  workflow_wire::Report* examine(const std::string& key) {
+    ++examined_;
     auto of_run = call_;
     of_run.key = key;
     run_store stored{of_run};
     if (!stored.exists() ||
         (!wanted_.statuses().empty() && std::ranges::count(wanted_.statuses(), stored.run().status()) == 0))
-      return;
+      return nullptr;
     std::optional<workflow_wire::Step> task;
     if (wanted_.task_waited_ms() != 0) {
       const auto* oldest = oldest_unserved_task(stored);
       const auto now_ms = static_cast<std::uint64_t>(now_ms_);
       if (oldest == nullptr || now_ms - std::min(now_ms, oldest->began_ms()) < wanted_.task_waited_ms())
-        return;
+        return nullptr;
       task = *oldest;
     }
     const auto queued = task ? queued_tasks_of(stored, *task) : std::vector<effect_wire::Ticket>{};
@@ -113,7 +160,7 @@ private:
     auto continues = false;
     if (wanted_.check()) {
       if (has_ended(stored.run()))
-        return;
+        return nullptr;
       auto replayed =
           replay_run(flow_, key, stored, static_cast<std::uint64_t>(now_ms_), replay_purpose::check);
       bytes_ += stored.run().bytes() + replayed.compared_bytes;
@@ -122,7 +169,7 @@ private:
       if (continues)
         problem = std::move(replayed.changed_message);
       if (problem.empty())
-        return;
+        return nullptr;
     }
     auto& report = *page_.add_runs() = report_of(key, std::move(stored.run()), now_ms_);
     report.set_problem(std::move(problem));
@@ -132,6 +179,7 @@ private:
     report.mutable_queued_tasks()->Add(queued.begin(), queued.end());
     if (!lists_steps(wanted_))
       hide_steps(report);
+    return &report;
   }
 
   const workflow_definition& flow_;
@@ -216,7 +264,18 @@ workflow_wire::Listing list_stored_runs(const workflow_definition& flow, const h
   // The permissions were checked for that key alone.
   if (call.key)
     throw rejection{"A list of runs has no key."};
-  return run_lister{flow, call, wanted}.list();
+  if (auto fault = fault_of_search(wanted); !fault.empty())
+    throw rejection{fault};
+  const auto index = state_of_index(call.rows);
+  const auto has_index = index == workflow_wire::Listing::COMPLETE;
+  workflow_wire::Listing page;
+  // The runs with tasks have a smaller index of their own.
+  if (!needs_run_index(wanted) && (!has_index || wanted.task_waited_ms() != 0))
+    page = run_lister{flow, call, wanted}.list_by_key();
+  else if (has_index)
+    page = wanted.counts() ? count_runs(call, wanted) : run_lister{flow, call, wanted}.list_from_index();
+  page.set_index(index);
+  return page;
 }
 
 }  // namespace quorate

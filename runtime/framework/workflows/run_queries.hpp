@@ -16,7 +16,7 @@ void hide_steps(workflow_wire::Report& report);
 [[nodiscard]] workflow_wire::Report show_stored_run(const workflow_definition& flow, const handler_call& call,
                                                     const workflow_wire::Show& wanted);
 
-/// A page ends early once it has examined a few thousand runs.
+/// A page ends early once it has examined a few thousand runs. It has only Listing::index if it needs an index that is not complete.
 [[nodiscard]] workflow_wire::Listing list_stored_runs(const workflow_definition& flow,
                                                       const handler_call& call,
                                                       const workflow_wire::List& wanted);

@@ -8,6 +8,7 @@
 #include "actors/wording.hpp"
 #include "runtime/framework/effects/group_secret.hpp"
 #include "runtime/framework/effects/handler_outlet.hpp"
+#include "runtime/framework/effects/run_search.hpp"
 #include "runtime/framework/effects/time_zones.hpp"
 #include "runtime/framework/schema/encoding_scope.hpp"
 #include "runtime/framework/workflows/run_journal.hpp"
@@ -117,6 +118,7 @@ public:
     }
     if (run_.is_strict())
       settle_work();
+    settle_attributes();
     return std::move(result_);
   }
 
@@ -189,6 +191,22 @@ public:
       stop("The value of set_status_value exceeds 16 KiB.");
     result_.status_type = std::move(type);
     result_.status_value = std::move(encoded);
+  }
+  void set_attribute(std::string_view name, std::string_view value) override {
+    // As in `set_status_value`. The run gets the attribute in its first replay after the upgrade.
+    if (has_left_ || level_ < run_search_level)
+      return;
+    if (auto fault = fault_of_attribute(name, value); !fault.empty())
+      stop(std::move(fault));
+    if (!result_.attributes) {
+      result_.attributes.emplace();
+      for (const auto& kept : run_.attributes())
+        result_.attributes->emplace(kept.name(), kept.value());
+    }
+    if (value.empty())
+      result_.attributes->erase(std::string{name});
+    else
+      (*result_.attributes)[std::string{name}] = value;
   }
   void set_retention(double time_ms) override {
     if (!has_left_)
@@ -352,6 +370,18 @@ private:
   }
 
   [[noreturn]] void stop(std::string why) { leave(ending::stopped, std::move(why)); }
+
+  void settle_attributes() {
+    const auto has_stopped = result_.how == ending::stopped || result_.how == ending::thrown;
+    // The limit is for the end of a replay, whose earlier calls meet the attributes that later ones have stored.
+    const auto are_too_many = result_.attributes && result_.attributes->size() > limits::run_attributes_max;
+    if (are_too_many || (has_stopped && next_ < run_.steps()))
+      result_.attributes.reset();
+    if (are_too_many && !has_stopped) {
+      result_.how = ending::stopped;
+      result_.text = "A run may have at most 8 attributes.";
+    }
+  }
 
   [[nodiscard]] std::string recorded_text() const {
     return "Step " + std::to_string(next_ + 1) + " was " + describe_step(journal_.state_at(next_));

@@ -51,6 +51,8 @@ struct replay_result {
   std::string note;
   std::string status_type;
   std::string status_value;
+  std::optional<std::map<std::string, std::string, std::less<>>>
+      attributes;                  ///< all, if the run is to keep new ones
   std::uint64_t retention_ms = 0;  ///< 0: the default
   std::string
       changed_message;  ///< names the first recorded step that now sends something else, if they were compared

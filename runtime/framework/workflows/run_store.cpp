@@ -53,7 +53,7 @@ std::string_view queue_of(const workflow_wire::Step& step) {
 run_store::run_store(const handler_call& call)
     : call_(call), head_(detail::collection::of_entity(call, detail::collection::kind::value, run_value)),
       run_(effect_rows::parse<workflow_wire::Run>(head_.get({}).value_or(""))),
-      was_stopped_(run_.status() == workflow_wire::STOPPED) {}
+      indexed_(run_index::entry_of(run_)) {}
 
 detail::collection run_store::map_named(std::string_view name) const {
   return detail::collection::of_entity(call_, detail::collection::kind::map, name);
@@ -340,8 +340,16 @@ void run_store::save() {
   if (run_.tail().ByteSizeLong() > tail_bytes_max + (open != nullptr ? open->ByteSizeLong() : 0))
     turn_page();
   head_.put({}, run_.SerializeAsString());
-  const auto is_stopped = run_.status() == workflow_wire::STOPPED;
-  update_index(stopped_index, call_, std::exchange(was_stopped_, is_stopped), is_stopped);
+  const auto before = std::exchange(indexed_, run_index::entry_of(run_));
+  update_index(stopped_index, call_, before && before->status == workflow_wire::STOPPED,
+               run_.status() == workflow_wire::STOPPED);
+  run_index::update(call_, before, indexed_);
+}
+
+void run_store::erase() {
+  ENSURE(exists() && has_ended(run_), "a run is erased before its end");
+  run_index::update(call_, std::exchange(indexed_, std::nullopt), std::nullopt);
+  detail::collection::clear_entity(call_);
 }
 
 }  // namespace quorate

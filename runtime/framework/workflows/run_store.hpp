@@ -2,6 +2,7 @@
 // The rows of one run of a workflow.
 #pragma once
 
+#include "runtime/framework/effects/run_index.hpp"
 #include "runtime/framework/effects/workflow_requests.hpp"
 #include "runtime/framework/replicated/collection.hpp"
 
@@ -30,7 +31,7 @@ struct ended_attempt {
 /// A run is one row, so that a short run's turn has one read and one write. Older steps move to pages, and waiting signals
 /// and the early outcomes of an open step have rows of their own, so that no turn rewrites much.
 /// Invariants: the Run counts its pages, steps, bytes and signals exactly. One index of the actor lists exactly the stopped runs,
-/// and another those with `awaits_task`.
+/// and another those with `awaits_task`; run_index.hpp describes the third.
 class run_store {
 public:
   /// Reads the run with the call's key. `call` must outlive this object. \pre it has a key
@@ -93,6 +94,8 @@ public:
   void erase_signal(std::uint64_t number, const workflow_wire::Signal& signal);
 
   void save();
+  /// Erases all rows of the run.
+  void erase();
 
   /// The keys of the stopped runs of the call's actor.
   [[nodiscard]] static detail::collection stopped_index(const handler_call& call);
@@ -110,7 +113,7 @@ private:
   const handler_call& call_;
   detail::collection head_;
   workflow_wire::Run run_;
-  bool was_stopped_ = false;
+  std::optional<run_index::entry> indexed_;  ///< of the run as it is stored
   std::vector<ended_attempt> ended_attempts_;
 };
 

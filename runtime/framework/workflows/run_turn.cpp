@@ -260,7 +260,7 @@ bool run_turn::heartbeat(const workflow_wire::Extension::Heartbeat& beat, workfl
 
 bool run_turn::wake() {
   if (store_.exists() && has_ended(run_)) {
-    detail::collection::clear_entity(call_);
+    store_.erase();
     if (level_of(call_) >= strict_runs_level)
       effects_.end_entity(call_);
     return false;
@@ -323,7 +323,7 @@ bool run_turn::erase() {
     throw rejection{"The run has not ended, so it cannot be erased. Cancel or terminate it first."};
   progress_.cancel_timer();
   effects_.erase_traces(call_);
-  detail::collection::clear_entity(call_);
+  store_.erase();
   return false;
 }
 

@@ -11,7 +11,7 @@
 namespace quorate {
 
 void task_offers::send(std::string_view queue, const queue_wire::Message& message) {
-  effects_.send_to_key(store_.call(), queue_key(queue), encode_queue_message(message));
+  effects_.send_to_queue(store_.call(), queue, message);
 }
 
 void task_offers::offer(std::string_view queue, queue_wire::Task task) {

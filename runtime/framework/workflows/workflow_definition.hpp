@@ -100,6 +100,7 @@ public:
   [[noreturn]] virtual void refuse_outcome() = 0;
   virtual void set_status(std::string_view text) = 0;
   virtual void set_status_value(std::string type, std::string encoded) = 0;
+  virtual void set_attribute(std::string_view name, std::string_view value) = 0;
   virtual void set_retention(double time_ms) = 0;
   virtual void require_same_messages() = 0;
   virtual void discard_signals(std::string type) = 0;

@@ -39,7 +39,8 @@ std::variant<http_query, std::string> http_query::parse(std::string_view text,
     auto name = percent_decoded(part.substr(0, equals), true);
     if (!name || !is_utf8(*name))
       return "The parameter " + in_quotes(part.substr(0, equals)) + " has a name that cannot be decoded.";
-    if (std::ranges::find(known, *name) == known.end()) {
+    const auto family = name->substr(0, name->find('.')) + ".NAME";
+    if (!std::ranges::contains(known, name->contains('.') ? family : *name)) {
       const auto resolved = spelling::resolve(*name, known);
       if (resolved == *name)
         return unsupported_parameter(*name, known);
@@ -60,6 +61,14 @@ std::variant<http_query, std::string> http_query::parse(std::string_view text,
 const std::string* http_query::find(std::string_view name) const {
   const auto found = std::ranges::find(list_, name, &parameter::name);
   return found == list_.end() ? nullptr : &found->value;
+}
+
+std::vector<std::pair<std::string, std::string>> http_query::find_all(std::string_view prefix) const {
+  std::vector<std::pair<std::string, std::string>> found;
+  for (const auto& [name, value] : list_)
+    if (name.starts_with(prefix))
+      found.emplace_back(name.substr(prefix.size()), value);
+  return found;
 }
 
 std::optional<std::string> http_query::read(std::string_view name, std::uint64_t low, std::uint64_t high,

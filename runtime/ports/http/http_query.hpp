@@ -22,6 +22,8 @@ public:
                                                                    std::span<const std::string_view> known);
 
   [[nodiscard]] const std::string* find(std::string_view name) const;
+  /// A known name such as "attribute.NAME" stands for all with that prefix. Returns the rest of their names, and their values.
+  [[nodiscard]] std::vector<std::pair<std::string, std::string>> find_all(std::string_view prefix) const;
 
   /// Puts the parameter's number into `value` if it is there; one sentence where it is no whole number in
   /// [low, high]. A parameter whose name ends in `_ms` may also be a duration such as `1.5s`.

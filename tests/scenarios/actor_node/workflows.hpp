@@ -133,6 +133,7 @@ struct batch {
   static std::string key(const Batch& input) { return input.name; }
 
   [[nodiscard]] std::int64_t run(const Batch& input, quorate::flow& flow) const {
+    flow.set_attribute("tenant_id", input.group.substr(0, 64));
     std::vector<Part> parts;
     for (std::int64_t number = 1; number <= input.parts; ++number)
       parts.push_back({number, std::string(input.padding_bytes, 'x')});

@@ -100,6 +100,7 @@ constexpr auto keyspace_rows = std::to_array<keyspace_row>({
     {get_task, shard_choice::by_key, "services"},
     {post_task_outcome, shard_choice::by_key, "services"},
     {get_runs, shard_choice::merged, "services"},
+    {get_run_count, shard_choice::merged, "services"},
     {post_claim, shard_choice::by_key, "services"},
     {wait_for_tasks, shard_choice::by_key, "services"},
     {get_queues, shard_choice::merged, "services"},

@@ -83,8 +83,11 @@ constexpr std::array<std::string_view, 4> signal_parameters{"start", "timeout_ms
 constexpr std::array<std::string_view, 5> show_run_parameters{"key", "details", "consistency", "timeout_ms",
                                                               "wait"};
 constexpr std::array<std::string_view, 3> run_result_parameters{"key", "timeout_ms", "wait"};
-constexpr std::array<std::string_view, 9> run_list_parameters{
-    "status", "prefix", "check", "task_waited_ms", "limit", "from", "consistency", "timeout_ms", "wait"};
+constexpr std::array<std::string_view, 15> run_list_parameters{
+    "status",        "prefix",          "attribute.NAME", "started_from_ms", "started_before_ms",
+    "ended_from_ms", "ended_before_ms", "consistency",    "timeout_ms",      "wait",
+    "order",         "check",           "task_waited_ms", "limit",           "from"};
+constexpr auto run_count_parameters = std::span{run_list_parameters}.first<10>();
 constexpr std::array<std::string_view, 4> end_run_parameters{"key", "reason", "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 5> retry_run_parameters{"key", "resend", "accept_changes",
                                                                "timeout_ms", "wait"};
@@ -359,6 +362,7 @@ constexpr auto table = std::to_array<http_page>({
     {{get}, "/workflows/{name}/run", read, show_run_parameters, get_run, bytes_answer},
     {{get}, "/workflows/{name}/result", read, run_result_parameters, get_run_result, bytes_answer},
     {{get}, "/workflows/{name}/runs", read, run_list_parameters, get_runs, bytes_answer},
+    {{get}, "/workflows/{name}/count", read, run_count_parameters, get_run_count, bytes_answer},
     {{post}, "/workflows/{name}/cancel", write, end_run_parameters, post_run_cancel, bytes_answer},
     actor_admin_page(post, "/workflows/{name}/retry", retry_run_parameters, post_run_retry),
     actor_admin_page(post, "/workflows/{name}/terminate", end_run_parameters, post_run_terminate),

@@ -148,6 +148,7 @@ handler post_run_signal;
 handler get_run;
 handler get_run_result;
 handler get_runs;
+handler get_run_count;
 handler post_run_cancel;
 handler post_run_retry;
 handler post_run_terminate;

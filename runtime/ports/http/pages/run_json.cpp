@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/ports/http/pages/run_json.hpp"
 
+#include "runtime/encoding/hex.hpp"
 #include "runtime/framework/queues/queue_requests.hpp"
 #include "runtime/framework/replicated/codec/json_codec.hpp"
 #include "runtime/framework/replicated/trace_link.hpp"
@@ -99,6 +100,16 @@ void append_run_step(std::string& out, const workflow_wire::Step& step, std::uin
   out += "]}";
 }
 
+void append_task_token(std::string& out, std::string_view workflow, const workflow_wire::Report& report,
+                       const workflow_wire::Step& step, const effect_wire::Ticket& ticket) {
+  effect_wire::Event event;
+  event.mutable_from()->set_actor(std::string{workflow});
+  event.mutable_from()->set_key(report.key());
+  event.mutable_task()->set_result_type(step.result_type());
+  *event.mutable_task()->mutable_ticket() = ticket;
+  append_json_string(out, task_token(event));
+}
+
 /// Continues the object of the report's open step with its queue, and with the tokens of the tasks that should be there.
 void append_queued_tasks(std::string& out, std::string_view workflow, const workflow_wire::Report& report) {
   const auto& step = report.open();
@@ -106,16 +117,24 @@ void append_queued_tasks(std::string& out, std::string_view workflow, const work
     return;
   out.pop_back();
   append_json_string(out += R"(,"queue":)", queue_name(step.types(0), step.queue()));
-  effect_wire::Event event;
-  event.mutable_from()->set_actor(std::string{workflow});
-  event.mutable_from()->set_key(report.key());
-  event.mutable_task()->set_result_type(step.result_type());
   out += R"(,"queued_tasks":[)";
-  for (const auto* separator = ""; const auto& ticket : report.queued_tasks()) {
-    *event.mutable_task()->mutable_ticket() = ticket;
-    append_json_string(out += std::exchange(separator, ","), task_token(event));
-  }
+  for (const auto* separator = ""; const auto& ticket : report.queued_tasks())
+    append_task_token(out += std::exchange(separator, ","), workflow, report, step, ticket);
   out += "]}";
+}
+
+/// Continues the object of a step of the journal with its open tasks.
+void append_open_tasks(std::string& out, std::string_view workflow, const workflow_wire::Report& report,
+                       const workflow_wire::Step& step, std::span<const effect_wire::Ticket* const> tasks) {
+  if (tasks.empty())
+    return;
+  out.pop_back();
+  append_text_if_set(out, "result_type", step.result_type());
+  for (const auto* task : tasks) {
+    append_number(out += task == tasks.front() ? R"(,"tasks":[{"item":)" : R"(},{"item":)", task->item());
+    append_task_token(out += R"(,"task":)", workflow, report, step, *task);
+  }
+  out += "}]}";
 }
 
 }  // namespace
@@ -134,15 +153,18 @@ std::optional<workflow_wire::Status> run_status_named(std::string_view name) {
                                                  : std::nullopt;
 }
 
-void append_run(std::string& out, const workflow_wire::Report& report) {
-  append_listed_run(out, {}, report);
-}
-
-void append_listed_run(std::string& out, std::string_view workflow, const workflow_wire::Report& report) {
+void append_run(std::string& out, std::string_view workflow, const workflow_wire::Report& report) {
   const auto& run = report.run();
   append_bytes_field(out += '{', "key", report.key());
   append_enum_name(out += R"(,"status":)", run_status_names, run.status());
   append_text_if_set(out, "status_text", run.note());
+  for (const auto& attribute : run.attributes()) {
+    const auto is_first = &attribute == &run.attributes(0);
+    append_json_string(out += is_first ? R"(,"attributes":{)" : ",", attribute.name());
+    append_json_string(out += ':', attribute.value());
+  }
+  if (!run.attributes().empty())
+    out += '}';
   append_text_if_set(out, "reason", run.reason());
   append_text_if_set(out, "trace", trace_link::trace_id(run.trace()));
   append_text_if_set(out, "problem", report.problem());
@@ -174,11 +196,29 @@ void append_listed_run(std::string& out, std::string_view workflow, const workfl
       append_run_step(
           out += position == 0 ? "" : ",", step, has_ended(run) ? run.ended_ms() : report.now_ms(),
           entries_of_step(report.progress(), position), entries_of_step(report.messages(), position));
+      append_open_tasks(out, workflow, report, step, entries_of_step(report.tasks(), position));
       ++position;
     }
     out += ']';
   }
   out += '}';
+}
+
+void append_run_page(std::string& out, std::string_view workflow, const workflow_wire::Listing& page) {
+  out += R"({"runs":[)";
+  for (const auto* separator = ""; const auto& report : page.runs())
+    append_run(out += std::exchange(separator, ","), workflow, report);
+  out += R"(],"next":)" + (page.has_next() ? '"' + encoding::to_hex(page.next()) + '"' : "null") + '}';
+}
+
+void append_run_counts(std::string& out, const workflow_wire::Listing& counted) {
+  append_number(out += R"({"count":)",
+                std::ranges::fold_left(counted.counts(), std::uint64_t{0}, std::plus{}));
+  for (int status = 0; status < counted.counts_size(); ++status) {
+    append_enum_name(out += status == 0 ? R"(,"statuses":{)" : ",", run_status_names, status);
+    append_number(out += ':', counted.counts(status));
+  }
+  out += "}}";
 }
 
 void append_run_end(std::string& out, const workflow_wire::Ended& ended) {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The routes under /workflows: inspecting and controlling runs.
 #include "actors/limits.hpp"
-#include "runtime/encoding/hex.hpp"
 #include "runtime/framework/effects/event_table.hpp"
 #include "runtime/framework/workflows/workflow_definition.hpp"
 #include "runtime/machines/actor_machine.hpp"
@@ -16,14 +15,14 @@
 #include "runtime/shards/shard_scope.hpp"
 
 #include <algorithm>
-#include <sstream>
 #include <utility>
 
 namespace quorate::pages {
 
 namespace {
 
-http_answer report_answer(void (*append)(std::string&, const workflow_wire::Report&), std::string_view body) {
+http_answer report_answer(const std::function<void(std::string&, const workflow_wire::Report&)>& append,
+                          std::string_view body) {
   workflow_wire::Report report;
   if (!report.ParseFromArray(body.data(), static_cast<int>(body.size())))
     return unreadable_answer();
@@ -45,7 +44,11 @@ page_result request_report_of_run(const page_request& asked, const edge_backend&
     return bad_parameter(R"(The parameter "key" is required; it names the run.)");
   if (key->size() > limits::actor_key_bytes_max)
     return too_large_answer("key", "actor_key_bytes_max", limits::actor_key_bytes_max);
-  auto call = workflow_call(encode(*key), std::bind_front(report_answer, append_run));
+  const auto append = [name = std::string{asked.name}](std::string& out,
+                                                       const workflow_wire::Report& report) {
+    append_run(out, name, report);
+  };
+  auto call = workflow_call(encode(*key), std::bind_front(report_answer, append));
   if (call.request.kind == request_kind::read)
     if (auto wrong = read_consistency(asked.query, call.request.kind))
       return std::move(*wrong);
@@ -113,74 +116,6 @@ http_answer unfinished_run_answer(const stream_wish&) {
   return {202, R"({"status":"pending","message":"The run has not ended yet; repeat the request."})"};
 }
 
-/// Limits the list to the keys with the prefix that the user may read. If there is none, the list asks for the whole
-/// prefix, which the node then refuses.
-void add_readable_ranges(workflow_wire::List& list, const page_request& asked, const edge_backend& node) {
-  const auto* prefix = asked.query.find("prefix");
-  const auto first = std::string{asked.name} + '/' + (prefix == nullptr ? "" : *prefix);
-  const auto end = end_of_prefix(first);
-  const auto add = [&, skipped = asked.name.size() + 1](const std::string& from, const std::string& to) {
-    auto& range = *list.add_ranges();
-    range.set_from(from.substr(skipped));
-    range.set_to(to.substr(skipped));  // "NAME0", which follows all keys, becomes empty
-  };
-  if (const auto rules = node.data->access()->rules(); rules && rules->judged())
-    for (const auto& granted : rules->readable_ranges(asked.who, actor_service, asked.keyspace)) {
-      const auto& from = std::max(granted.from, first);
-      const auto& to = granted.to.empty() ? end : std::min(granted.to, end);
-      if (from < to)
-        add(from, to);
-    }
-  if (list.ranges().empty())
-    add(first, end);
-}
-
-/// Reads the parameters of a list but "prefix". Returns what is wrong with them.
-std::optional<std::string> read_run_filter(const http_query& query, workflow_wire::List& list) {
-  std::uint64_t limit = 100;
-  std::uint64_t task_waited_ms = 0;
-  auto check = false;
-  for (const auto& wrong :
-       {query.read("limit", 1, limits::listed_runs_max, limit), query.read_flag("check", check),
-        query.read("task_waited_ms", 1, INT64_MAX, task_waited_ms)})
-    if (wrong)
-      return wrong;
-  list.set_limit(static_cast<std::uint32_t>(limit));
-  list.set_check(check);
-  list.set_task_waited_ms(task_waited_ms);
-  if (const auto* from = query.find("from")) {
-    const auto key = encoding::from_hex(*from);
-    if (!key)
-      return R"(The parameter "from" must be the field "next" of the previous page.)";
-    list.set_from(*key);
-  }
-  const auto* statuses = query.find("status");
-  std::istringstream names{statuses == nullptr ? "" : *statuses};
-  for (std::string name; std::getline(names >> std::ws, name, ',');) {
-    name.erase(name.find_last_not_of(' ') + 1);
-    const auto status = run_status_named(name);
-    if (!status)
-      return "Unknown status " + in_quotes(name) +
-             "; use running, stopped, completed, failed, cancelled or terminated.";
-    list.add_statuses(*status);
-  }
-  return std::nullopt;
-}
-
-http_answer run_page_answer(const std::string& workflow, bool is_from_all_shards, std::uint32_t limit,
-                            std::string_view body) {
-  const auto pages = is_from_all_shards ? split_responses(body) : std::vector{body};
-  const auto listing = pages ? merge_listings(*pages, limit) : std::nullopt;
-  if (!listing)
-    return unreadable_answer();
-  std::string page = R"({"runs":[)";
-  for (const auto* separator = ""; const auto& report : listing->runs())
-    append_listed_run(page += std::exchange(separator, ","), workflow, report);
-  page += R"(],"next":)";
-  return {.body =
-              page + (listing->has_next() ? '"' + encoding::to_hex(listing->next()) + '"' : "null") + '}'};
-}
-
 }  // namespace
 
 bool may_read_all_keys(const page_request& asked, const edge_backend& node) {
@@ -237,23 +172,6 @@ page_result get_run_result(const page_request& asked, const edge_backend& node) 
                                                            unfinished_run_answer, is_run_unfinished, true});
   }
   return result;
-}
-
-page_result get_runs(const page_request& asked, const edge_backend& node) {
-  if (auto refusal = refuse_workflow(asked.name, node))
-    return std::move(*refusal);
-  workflow_wire::List list;
-  if (const auto wrong = read_run_filter(asked.query, list))
-    return bad_parameter(*wrong);
-  add_readable_ranges(list, asked, node);
-  list.set_with_steps(may_read_all_keys(asked, node));
-  const auto is_for_all_shards = !asked.keyspace.empty() && asked.query.find("shard") == nullptr;
-  auto call = workflow_call(
-      workflow_request(asked.name, workflow_messages::list, {}, list),
-      std::bind_front(run_page_answer, std::string{asked.name}, is_for_all_shards, list.limit()));
-  if (auto wrong = read_consistency(asked.query, call.request.kind))
-    return std::move(*wrong);
-  return call;
 }
 
 page_result post_run_cancel(const page_request& asked, const edge_backend& node) {
