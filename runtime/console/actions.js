@@ -4,9 +4,7 @@ import {html} from "./preact-htm.js";
 import {Field, Select, Tick} from "./controls.js";
 import {openDialog as open} from "./dialogs.js";
 import {duration, listed, plural} from "./format.js";
-import {ask} from "./node.js";
-
-export {open as openDialog};
+import {useLoaded} from "./loading.js";
 
 // These routes take no idempotency key. They set a state, so repeating them is safe.
 const put = (request, path, body) => request.write(path, {method: "PUT", body, key: null});
@@ -53,6 +51,11 @@ const optionsText = options =>
 const levels = ["trace", "debug", "info", "warn", "error", "off"];
 const times = [60, 600, 3600, 86_400];
 
+function CurrentLevel() {
+  const {data, failed} = useLoaded(read => read("/log_level"), []);
+  return html`<p>${failed ?? (data ? `The current level is ${data.level}.` : "Loading…")}</p>`;
+}
+
 const changed = ({status, state, detail}) =>
   status === "accepted" ? `Accepted and in progress: ${[state, detail].filter(Boolean).join(", ")}.` : "";
 
@@ -77,14 +80,14 @@ export const actions = {
       },
     }),
 
-  async logLevel({node}) {
-    const told = await ask("/log_level", {timeout: 3000}).catch(error => ({problem: error.message}));
+  logLevel({node}) {
     open({
       title: `Change the log level of ${node}`,
       button: "Change",
       children: html`
-        <p>${told.problem ?? `The current level is ${told.level}.`} The change reverts automatically. Debug and trace are very verbose.</p>
-        <${Select} name="level" label="Level" options=${levels.map(l => [l])} now=${told.level ?? "info"} />
+        <${CurrentLevel} />
+        <p>The change reverts automatically. Debug and trace are very verbose.</p>
+        <${Select} name="level" label="Level" options=${levels.map(l => [l])} now="debug" />
         <${Select} name="for_s" label="Duration" options=${times.map(s => [s, duration(s * 1000)])} now=${600} />
       `,
       async run(form, request) {

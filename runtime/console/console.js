@@ -24,6 +24,7 @@ import {Workflows} from "./workflows.js";
 
 const every = 1000;
 const silentAfter = 3000;
+const findingsEvery = 5000;
 const rarely = 30_000;
 
 const page = {
@@ -44,6 +45,8 @@ function leave() {
   if (login?.token) page.unrevoked.push(login);
   discardDialogs();
   changeLogin();
+  // The next user may not be allowed to see this view.
+  location.assign("#");
 }
 
 /** Every user may ask this, even without a majority, so it also notices a revoked token and a silent node. */
@@ -125,11 +128,11 @@ function Console({user: {data: me, code, failed}}) {
   const tab = wanted ?? tabs.find(({offered}) => offered !== false);
   // Links within a tab are made from the URL, so it must name the tab.
   useEffect(() => void (!wanted && tab.offered && location.replace(`#${tab.id}`)));
-  const pace = tab.id === "cluster" ? pollMs : rarely;
+  const pace = tab.id === "cluster" ? findingsEvery : rarely;
   const report = useLoaded(async read => (observes ? read("/doctor", {timeout: rarely}) : undefined), [pace], pace);
   const doctor = {...report, data: report.data ?? report.previous};
 
-  const silent = code === "silent";
+  const silent = code === "silent" || state.code === "silent";
   const level = silent ? "bad" : view.cluster && verdict(view, membersOf(view), doctor.data).level;
   useEffect(() => {
     drawTitle(view.cluster?.name, level);

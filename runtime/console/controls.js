@@ -43,15 +43,6 @@ export const Table = ({look, head, none, children}) =>
 
 export const Failed = ({text}) => html`<p role="alert" class="failed">${text}</p>`;
 
-/**
- * The links between the pages of a list. `from` is empty on the first.
- * @param {{from: string, next?: string | null, go: (from: string) => void}} props
- */
-export const Pager = ({from, next, go}) => html`<p>
-  ${from && html`<${Quiet} act=${() => go("")}>First page<//> `}
-  ${next && html`<${Quiet} act=${() => go(next)}>Next page<//>`}
-</p>`;
-
 const unfoldedMax = 300;
 
 /**

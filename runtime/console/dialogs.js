@@ -161,6 +161,11 @@ function Modal({entry, open}) {
   const [name, setName] = useState("");
   const {title, typed, children} = entry.dialog;
   useLayoutEffect(() => (open ? element.current.showModal() : element.current.close()), [open]);
+  // In a long form, the outcome may be out of sight.
+  const outcome = entry.failed || entry.request?.unknown;
+  useLayoutEffect(() => {
+    if (outcome) element.current.scrollTop = element.current.scrollHeight;
+  }, [outcome, open]);
   /** @param {SubmitEvent & {currentTarget: HTMLFormElement}} event */
   function submitted(event) {
     event.preventDefault();

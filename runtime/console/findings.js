@@ -4,9 +4,8 @@
 import {html} from "./preact-htm.js";
 import {encode, keyText} from "./bytes.js";
 import {Failed} from "./controls.js";
-import {plural} from "./format.js";
+import {plural, sentence} from "./format.js";
 import {linkTo, linkWith, place} from "./place.js";
-import {sentence} from "./state.js";
 
 /**
  * @typedef {{check: string, node: string, message: string, remedy: string, keyspace?: string, workflow?: string,
@@ -46,10 +45,11 @@ function linkOf({check, node, keyspace, workflow, key, actor, queue}) {
 function item(finding, kind) {
   const {check, node, message, remedy} = finding;
   const [text, href] = linkOf(finding) ?? [];
+  const summary = !node ? sentence(message) : message.startsWith(node) ? `${message}.` : `${node}: ${message}.`;
   return html`<li data-check=${check}>
     <b class=${kind === "problem" ? "bad" : "warn"}>${kind}</b>
     <div>
-      <p>${node ? `${node}: ${message}` : sentence(message)}</p>
+      <p>${summary}</p>
       <p class="dim">${remedy} ${href && html`<a href=${href}>${text}</a>`}</p>
     </div>
   </li>`;

@@ -48,3 +48,5 @@ export const listed = names =>
 export const cut = (text, most) => (text.length > most ? text.slice(0, most) + "…" : text);
 
 export const plural = (count, one, many = one + "s") => `${number(count)} ${count === 1 ? one : many}`;
+
+export const sentence = text => text.charAt(0).toUpperCase() + text.slice(1) + (/[.!?]$/.test(text) ? "" : ".");

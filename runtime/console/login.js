@@ -45,7 +45,7 @@ export function Revocation({login, revoked}) {
   const {failed} = useLoaded(() => revoke(login).then(revoked), [login.number]);
   if (!failed) return html`<p class="banner warn revocation" role="status">Logging out…</p>`;
   return html`<p class="banner warn revocation" role="alert">
-    This page has forgotten your session, but its token may still be valid: ${failed} Keep the page open; it tries again
-    until the token is revoked.
+    This page has forgotten your session, but its token may still be valid. Keep the page open; it tries again until the
+    token is revoked. The last error was: ${failed}
   </p>`;
 }

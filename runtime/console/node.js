@@ -38,7 +38,7 @@ function keep(made) {
  * browser's own password window away, which a 401 with "Basic" would open.
  */
 export async function ask(path, options = {}) {
-  const {method = "GET", body, parse = JSON.parse, raw = false, timeout = 10_000, credentials = "omit", as: sent = login} = options;
+  const {method = "GET", body, parse = JSON.parse, timeout = 10_000, credentials = "omit", as: sent = login} = options;
   let response;
   try {
     response = await fetch(path, {
@@ -55,7 +55,7 @@ export async function ask(path, options = {}) {
       body: typeof body === "object" ? JSON.stringify(body) : body,
       signal: AbortSignal.timeout(timeout),
     });
-    if (response.ok) return raw ? response : parse(await response.text());
+    if (response.ok) return parse(await response.text());
   } catch {
     throw new Refused(0, "silent", "The node is not responding.");
   }
@@ -98,7 +98,10 @@ export async function exchangePassword() {
 /** The browser shows its certificate for this one request only; from then on there is a token. */
 export async function logInByCertificate() {
   const wanted = {label: "console", expires_in_s: 12 * 3600};
-  const {token, number} = await ask("/access/tokens", {method: "POST", body: wanted, credentials: "same-origin"});
+  const {token, number} = await ask("/access/tokens", {method: "POST", body: wanted, credentials: "same-origin"}).catch(error => {
+    if (error.status !== 401) throw error;
+    throw new Error(`The browser has presented no certificate of a known user. ${error.message}`);
+  });
   keep({token, number});
 }
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Sends the writes of one submitted dialog, and tells known outcomes from unknown ones. It does not use the DOM.
+import {sentence} from "./format.js";
 import {ask, Refused} from "./node.js";
 
 /**
@@ -61,7 +62,7 @@ export class Request {
         if (!(error instanceof Refused)) throw error;
         const lost = mayBeExecuted(error.status);
         if (!lost && (!repeated || (keyed && !precedesLookup(error.status)))) throw error;
-        await this.#awaitDecision(lost ? error.message : `The repetition was refused: ${error.message}`, keyed);
+        await this.#awaitDecision(sentence(lost ? error.message : `The repetition was refused: ${error.message}`), keyed);
       }
     }
   }
@@ -87,7 +88,7 @@ export class Request {
         report();
       }
     } catch (error) {
-      throw new Error(`${/** @type {Error} */ (error).message} Before that: ${describe(changed)}`);
+      throw new Error(`${sentence(/** @type {Error} */ (error).message)} Before that: ${describe(changed)}`);
     }
     return describe(changed);
   }

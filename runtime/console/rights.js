@@ -5,7 +5,7 @@ import {encode} from "./bytes.js";
 /**
  * @typedef {{verbs?: string[], keyspace?: string, service?: string, from?: string, to?: string,
  *   messages?: string[]}} Grant
- * @typedef {{judged: boolean, principal: string, token?: number, roles?: string[], grants?: Grant[]}} Me
+ * @typedef {{judged: boolean, principal: string, grants?: Grant[]}} Me
  */
 
 /**
@@ -19,15 +19,6 @@ import {encode} from "./bytes.js";
  */
 
 /** @type {Record<string, string[]>} */
-export const builtInRoles = {
-  admin: ["read", "write", "observe", "backup", "admin"],
-  writer: ["read", "write"],
-  reader: ["read"],
-  observer: ["observe"],
-  backup: ["observe", "backup"],
-};
-
-/** @type {Record<string, string[]>} */
 const impliedBy = {observe: ["backup", "admin"], backup: ["admin"]};
 
 /** @type {Grant[]} */
@@ -35,9 +26,8 @@ let grants = [];
 
 /** @param {Me | null} me the response of GET /access/me */
 export function setUser(me) {
-  const roles = me?.judged === false ? ["admin"] : (me?.roles ?? []);
-  const verbs = roles.flatMap(role => (Object.hasOwn(builtInRoles, role) ? builtInRoles[role] : []));
-  grants = [{verbs}, {verbs, keyspace: "*"}, ...(me?.grants ?? [])];
+  // A node that has not joined a cluster yet reports no grants.
+  grants = me?.grants ?? (me?.judged === false ? [{verbs: ["admin"]}] : []);
 }
 
 /** @type {(grant: Grant, message: string | null) => boolean} */

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What this page has heard from its node, and what follows from it. Knows neither the document nor the network.
-import {clock, duration, listed, number, plural} from "./format.js";
+import {clock, duration, listed, number, plural, sentence} from "./format.js";
 import {impairedOf, outagesOf, spareOf} from "./placement.js";
 
 /** The most that is kept, whatever a node sends. */
@@ -205,8 +205,6 @@ function verdictOfNodes(view, members) {
 }
 
 export const isLow = days => days >= 0 && days < certificateDaysLow;
-
-export const sentence = text => text.charAt(0).toUpperCase() + text.slice(1) + (/[.!?]$/.test(text) ? "" : ".");
 
 /** Newest first, repeats of one kind at one node as one row with their number. */
 export function happenings(view, node) {

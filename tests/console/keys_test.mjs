@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Browses and edits keys on real nodes. The keyspace "users" exists, and an administrator is logged in.
+// Browses and edits keys on a real node.
 import {deepStrictEqual as same} from "node:assert";
 
 const base64 = bytes => Buffer.from(bytes, "latin1").toString("base64");
@@ -23,7 +23,10 @@ function keyTools({page, ask, press, show, until, untilSeen, untilGone}) {
       await show(`data?${new URLSearchParams({keyspace, key})}`);
       await tools.untilOpen(key);
     },
-    type: (name, text) => page.$eval(`dialog [name=${name}]`, (field, value) => Object.assign(field, {value}), text),
+    async type(name, text) {
+      await untilSeen(30, "dialog[open]");
+      await page.$eval(`dialog[open] [name=${name}]`, (field, value) => Object.assign(field, {value}), text);
+    },
     async confirm(button) {
       await press(button, "dialog");
       await untilGone(30, "dialog");
@@ -36,7 +39,33 @@ function keyTools({page, ask, press, show, until, untilSeen, untilGone}) {
   return tools;
 }
 
-async function checkFolders({page, check, expect, press, show, untilSeen, snap}, keys) {
+async function checkText({check, expect, ask, has, fill, press, show, untilSeen, attack, page}) {
+  await check("keys and log entries are text, whatever is in them", async () => {
+    await ask("PUT", `/kv/${encodeURIComponent(attack)}`, attack);
+    await ask("POST", "/append_log", JSON.stringify({key: attack, value: attack}));
+    await show("data");
+    await untilSeen(30, "section[aria-labelledby=entries] td", attack);
+    await fill("input[name=key]", "<img");
+    await press("List");
+    await untilSeen(30, "section[aria-labelledby=keys] th", attack);
+    await press("Read this key");
+    await untilSeen(30, "article", "no such key");
+    await untilSeen(30, ".keys th", attack);
+    await page.click(".keys th a");
+    await untilSeen(30, "article pre", attack);
+    expect(!(await has("img")), "an element was made of it");
+  });
+  await check("the log's page is in the URL, and a long value can be seen whole", async () => {
+    await ask("POST", "/append_log", {key: "long", value: `${"x".repeat(3000)}middle${"x".repeat(3000)}`});
+    await fill("input[name=from]", "1");
+    await press("Show");
+    await page.reload();
+    await untilSeen(30, "section[aria-labelledby=entries] details pre", "middle");
+    expect(!(await has("section[aria-labelledby=entries] td", attack)), "the log starts at the first entry");
+  });
+}
+
+async function checkFolders({page, check, expect, ask, press, show, until, untilSeen, snap, fitsPhone}, keys) {
   await check("folders have pages, and the content of subfolders is skipped", async () => {
     const names = Array.from({length: 1000}, (_, i) => `${1000 + i}`);
     for (let i = 0; i < names.length; i += 100) await keys.put(names.slice(i, i + 100).map(name => `app/jobs/${name}`));
@@ -53,6 +82,11 @@ async function checkFolders({page, check, expect, press, show, untilSeen, snap},
     await keys.untilListed(names.slice(0, 50));
     await press("Next page");
     await keys.untilListed(names.slice(50, 100));
+    await page.reload();
+    await press("Previous page");
+    await keys.untilListed(names.slice(0, 50));
+    await page.goBack();
+    await keys.untilListed(names.slice(50, 100));
     await page.goBack();
     await keys.untilListed(names.slice(0, 50));
     await keys.follow("app/");
@@ -67,7 +101,7 @@ async function checkFolders({page, check, expect, press, show, untilSeen, snap},
       ["\0", "\\x00"],
       ["#?&+ %2F@", "#?&+ %2F@"],
       ["\\xff", "\\\\xff"],
-      [long, `${long.slice(0, 200)}…`],
+      [long, long],
       ["\xc2\xa0", "\\xc2\\xa0"],
       ["\xc3\xa9", "é"],
       ["\xe2\x80\xaeab", "\\xe2\\x80\\xaeab"],
@@ -80,6 +114,31 @@ async function checkFolders({page, check, expect, press, show, untilSeen, snap},
       await keys.follow(name);
       await untilSeen(30, "article pre", `value ${at}`);
     }
+    await keys.follow(long);
+    await untilSeen(30, "article pre", "value 3");
+    await fitsPhone();
+    await press("Delete…");
+    await untilSeen(30, "dialog h2", long);
+    await keys.confirm("Cancel");
+  });
+  await check("on a phone, the value of a key at the end of a page comes into view, and its row is marked", async () => {
+    const viewport = page.viewport();
+    await page.setViewport({width: 390, height: 700});
+    await show("data?prefix=app/jobs/");
+    await page.locator(".keys a[href$='key=app/jobs/1049']").click();
+    await untilSeen(30, ".keys [aria-current]", "1049");
+    await until("the value in view", 30, () => {
+      const box = document.querySelector("article pre")?.getBoundingClientRect();
+      return box?.top >= 0 && box.bottom <= innerHeight;
+    });
+    await page.setViewport(viewport);
+  });
+  await check("a folder of large values does not download them", async () => {
+    for (const name of ["a", "b"]) await ask("PUT", `/kv/large/${name}`, "x".repeat(512 * 1024));
+    const [response] = await Promise.all([page.waitForResponse(one => one.url().includes("prefix=large/")), show("data?prefix=large/")]);
+    await untilSeen(30, ".keys .preview", "512 KiB");
+    const {length} = await response.text();
+    expect(length < 10_000, `the listing has ${length} bytes`);
   });
 }
 
@@ -114,9 +173,9 @@ async function checkConflicts({page, check, ask, press, untilSeen, snap, noFault
     await keys.refused("Create", "already exists");
     await keys.type("key", "eu/ada");
     await keys.type("value", "née Byron");
-    await page.select("dialog select", "hex");
+    await page.select("dialog[open] select", "hex");
     await keys.refused("Create", "not hexadecimal");
-    await page.select("dialog select", "text");
+    await page.select("dialog[open] select", "text");
     await keys.confirm("Create");
     await keys.untilListed(["eu/", "us/"]);
     same(await ask("GET", path), "née Byron");
@@ -145,32 +204,54 @@ async function checkConflicts({page, check, ask, press, untilSeen, snap, noFault
   });
 }
 
-async function checkRestrictedUser({check, ask, press, show, untilSeen, logIn, refusing}, keys) {
-  await check("a restricted user sees only the permitted keys, and cannot change them", async () => {
-    const grants = ["app/jobs/", "crlf"].map(prefix => ({verbs: ["read"], service: "key_value", prefix}));
-    await ask("PUT", "/access/roles/jobs", JSON.stringify({grants}));
-    await ask("PUT", "/access/users/bob", JSON.stringify({password: "jobs only", roles: ["jobs"]}));
-    await refusing(async () => {
-      await press("Log out");
-      await logIn("jobs only", "bob");
-      await show("data");
-      await keys.untilListed(["app/", "crlf"]);
-      await keys.follow("app/");
-      await keys.untilListed(["jobs/"]);
-      await keys.open("crlf");
-      await press("Edit…");
-      await keys.refused("Save", "user/bob");
-      await keys.confirm("Cancel");
-      await show("data?keyspace=users");
-      await untilSeen(30, ".browser [role=alert]", "user/bob");
-      await press("Log out");
-      await logIn();
-      await keys.untilListed(["us/"]);
-    });
+async function checkRestrictedUsers(tools, keys, cluster) {
+  const {check, expect, has, enter, press, show, untilSeen, loseResponse, refusing, requests, snap} = tools;
+  const tabs = async (...names) => {
+    for (const name of ["Cluster", "Keyspaces", "Data", "Access"])
+      expect((await has(".top nav a", name)) === names.includes(name), `the tab ${name} is wrongly offered or hidden`);
+  };
+  await check("a user with prefixes starts at the permitted keys, and is offered only permitted changes", async () => {
+    const grant = (prefix, ...verbs) => ({verbs, service: "key_value", prefix});
+    await cluster.addUser("bob", [grant("app/jobs/", "read", "write"), grant("crlf", "read")]);
+    await enter(cluster, "bob");
+    await keys.untilListed(["app/", "crlf"]);
+    await tabs("Data", "Access");
+    await snap("prefix-user");
+    await keys.follow("app/");
+    await keys.untilListed(["jobs/"]);
+    await keys.open("crlf");
+    expect(!(await has("article button", "Edit")), "a key that can only be read has a button to edit it");
+    await keys.open("app/jobs/1000");
+    await press("Edit…");
+    loseResponse("POST", "/txn");
+    await refusing(() => keys.refused("Save", "The outcome is unknown"));
+    await keys.confirm("Try again");
+    same((await keys.get("app/jobs/1000")).version, 2);
+    await show("data?keyspace=users");
+    await untilSeen(30, ".browser", "Your roles allow reading no keys in users");
+    await show("cluster");
+    await untilSeen(30, "main", "The tab Cluster is not available");
   });
+  await check("a user with a grant in one keyspace starts there", async () => {
+    await cluster.addUser("carol", [{verbs: ["read"], keyspace: "users", prefix: "us/"}]);
+    await enter(cluster, "carol");
+    await keys.untilListed(["us/"]);
+  });
+  await check("a reader sees all keys and the log, and no way to change them", async () => {
+    await cluster.addUser("rita", ["reader"]);
+    await enter(cluster, "rita", "data?key=crlf");
+    await keys.untilOpen("crlf");
+    await untilSeen(30, "section[aria-labelledby=entries] td", "long");
+    await tabs("Data", "Access");
+    for (const name of ["New key", "Edit", "Delete"]) expect(!(await has("button", name)), `${name} is offered`);
+  });
+  await check("none of them has sent a forbidden request", () => same(requests.filter(({status}) => status === 403), []));
 }
 
-export async function checkKeys(tools) {
-  for (const group of [checkFolders, checkEdits, checkConflicts, checkRestrictedUser]) await group(tools, keyTools(tools));
-  await tools.show("cluster");
+export default async function (pageTools) {
+  const cluster = await pageTools.startCluster({keyspaces: {users: {shards: 2, replicas: 1}}});
+  const tools = {...pageTools, ask: cluster.askText};
+  await tools.enter(cluster);
+  for (const group of [checkText, checkFolders, checkEdits, checkConflicts, checkRestrictedUsers])
+    await group(tools, keyTools(tools), cluster);
 }

@@ -42,7 +42,7 @@ function troubledView(markup) {
   };
 }
 
-export async function checkTolerance({page, check, expect}) {
+async function checkTolerance({page, check, expect}) {
   await check("the verdict says what the weakest keyspace survives", async () => {
     for (const [voters, replicas, dead, ending] of [
       [3, 3, 0, "If one fails, writes continue."],
@@ -67,7 +67,7 @@ export async function checkTolerance({page, check, expect}) {
   });
 }
 
-export async function checkPlacementView({page, check, expect, press, has, noFaults, attack, picture}) {
+async function checkPlacementView({page, check, expect, press, has, noFaults, attack, fitsPhone, snap}) {
   const view = troubledView(attack);
   const title = await page.evaluate(async shown => {
     const {html, render} = await import("/console/preact-htm.js");
@@ -75,7 +75,9 @@ export async function checkPlacementView({page, check, expect, press, has, noFau
     const {verdict} = await import("/console/state.js");
     document.getElementById("app").hidden = true;
     const main = document.body.appendChild(document.createElement("main"));
-    render(html`<${Keyspaces} view=${shown} />`, main);
+    const draw = () => render(html`<${Keyspaces} view=${shown} />`, main);
+    addEventListener("hashchange", draw);
+    draw();
     return verdict(shown, []).title;
   }, view);
   const large = "[data-keyspace=large]";
@@ -109,12 +111,8 @@ export async function checkPlacementView({page, check, expect, press, has, noFau
   await check("1,024 shards take few elements and fit a phone", async () => {
     const elements = await page.$$eval(`${large} *`, all => all.length);
     expect(elements < 500, `there are ${elements} elements`);
-    for (const width of [390, 1440]) {
-      await page.setViewport({width, height: 1000});
-      const excess = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
-      expect(excess <= 0, `at ${width} pixels, the page is ${excess} too wide`);
-      if (picture) await page.screenshot({path: picture.replace(/(\.png)?$/, `-shards-${width}.png`), fullPage: true});
-    }
+    await fitsPhone();
+    await snap("shards");
   });
   await check("axe finds nothing serious in a placement", () => noFaults("a large placement"));
   await check("the list has pages, and a click selects a shard", async () => {
@@ -126,4 +124,12 @@ export async function checkPlacementView({page, check, expect, press, has, noFau
     await page.waitForSelector(`${large} rect`);
     expect(/^51[0-3]$/.test(await listedShards()), `the middle is shard ${await listedShards()}`);
   });
+}
+
+export default async function (tools) {
+  // At the login form, the page has no placement of its own.
+  await tools.page.goto((await tools.startCluster()).url);
+  await tools.untilSeen(30, ".login");
+  await checkTolerance(tools);
+  await checkPlacementView(tools);
 }
