@@ -59,10 +59,7 @@ function jsonFields({actor}, row, json) {
   const lookup = description =>
     collectionsOf(description, actor.name).find(({name, entry}) => name === row.name && !entry === (row.entry_base64 === undefined))?.value;
   return html`<${SchemaForm} name="value" label="Value" lookup=${lookup} initial=${json} />
-    <small>
-      A field that you leave out gets its default.
-      ${row.value_base64 !== undefined && " Stored fields that this node's program does not know are lost."}
-    </small>`;
+    ${row.value_base64 !== undefined && html`<small>Stored fields that this node's program does not know are lost.</small>`}`;
 }
 
 /**

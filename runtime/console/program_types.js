@@ -55,12 +55,26 @@ export const resultOf = (taskType, resultType) => description => {
 };
 
 /**
+ * A stored struct needs every field that is not optional, also one that has a default. A Protobuf message needs none,
+ * and its schema has no defaults.
+ * @type {(schema: Schema) => Schema}
+ */
+function asStored(schema) {
+  const fields = Object.entries(schema.properties ?? {});
+  if (!fields.some(([, field]) => field.default !== undefined)) return schema;
+  const defaulted = fields.filter(([, field]) => field.$ref || (field.default !== undefined && !field.nullable && !field.anyOf?.[0].nullable));
+  return {...schema, required: [...(schema.required ?? []), ...defaulted.map(([name]) => name)]};
+}
+
+/**
  * Returns the values and maps that the actor's class declares for its entities.
  * @type {(description: Description, actor: string) => Collection[]}
  */
-export const collectionsOf = (description, actor) =>
-  (bodySchema(description, "put", `/actors/${actor}/entity`)?.oneOf ?? []).map(({properties = {}}) => ({
-    name: `${properties.name.enum?.[0]}`,
-    entry: typeIn(description, properties.entry),
-    value: typeIn(description, properties.value),
+export function collectionsOf(description, actor) {
+  const stored = Object.fromEntries(Object.entries(description.components.schemas).map(([name, schema]) => [name, asStored(schema)]));
+  return (bodySchema(description, "put", `/actors/${actor}/entity`)?.oneOf ?? []).map(({properties: {name, entry, value} = {}}) => ({
+    name: `${name.enum?.[0]}`,
+    entry: entry && typeOf(entry, stored),
+    value: value && typeOf(value, stored),
   }));
+}

@@ -58,10 +58,15 @@ function isOffered({verb, statuses}, workflow, run) {
   return !run?.cancel_requested && mayAt("write", workflow, {key: run && bytesOf(run, "key"), message: "quorate.workflow.Cancel"});
 }
 
-/** @type {(control: Control, workflow: Workflow, key: string, form: FormData) => string} */
-function controlPath({verb}, workflow, key, form) {
+/**
+ * Returns the run, or null if it has been erased with the response.
+ * @type {(control: Control, workflow: Workflow, key: string, request: import("./request.js").Request, form: FormData) => Promise<Run | null>}
+ */
+function sendControl({verb}, workflow, key, request, form) {
   const options = [...form].filter(([, value]) => value).map(([name, value]) => `&${name}=${encodeURIComponent(`${value}`)}`);
-  return `${workflowPath(workflow)}/${verb.toLowerCase()}?key=${percentEncoded(key)}${options.join("")}`;
+  return request
+    .write(`${workflowPath(workflow)}/${verb.toLowerCase()}?key=${percentEncoded(key)}${options.join("")}`)
+    .catch(error => (error instanceof Refused && error.code === "compacted" ? null : Promise.reject(error)));
 }
 
 /** @type {(control: Control, workflow: Workflow, run: Run) => import("./dialogs.js").Dialog} */
@@ -76,9 +81,9 @@ function controlDialog(control, workflow, shown) {
     children: html`<p>${effect}</p>
       ${isCancelled && html`<p class="warn">This run was asked to cancel, so it will undo its work and end as cancelled.</p>`} ${fields?.()}`,
     async run(form, request) {
-      const run = await request.write(controlPath(control, workflow, key, form));
-      if (verb === "Retry" && run.status === "stopped") return `The run has stopped again. ${run.reason ?? ""}`;
-      if (verb !== "Erase") return `The status of the run is now “${statusText(run)}”.`;
+      const run = await sendControl(control, workflow, key, request, form);
+      if (verb === "Retry" && run?.status === "stopped") return `The run has stopped again. ${run.reason ?? ""}`;
+      if (run && verb !== "Erase") return `The status of the run is now “${statusText(run)}”.`;
       if (!request.stopped) go({run: ""});
       return "The run is erased.";
     },
@@ -102,7 +107,7 @@ const controlAllDialog = (control, workflow, search) =>
     effect: count => `This concerns ${plural(count, "run")}, on all pages. ${control.effect}`,
     describe: changed => `${plural(changed, "run was", "runs were")} ${control.done}.`,
     change: (key, request, form) =>
-      request.write(controlPath(control, workflow, key, form)).then(
+      sendControl(control, workflow, key, request, form).then(
         () => true,
         // The run may have ended since it was listed.
         error => (error instanceof Refused && error.status === 412 ? false : Promise.reject(error)),

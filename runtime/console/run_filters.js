@@ -81,7 +81,7 @@ export function RunFilters({search}) {
 
 /** @param {{workflow: import("./run_search.js").Workflow, search: Search}} props */
 export function StatusLinks({workflow, search}) {
-  const path = `${workflowPath(workflow)}/count?${filterQuery(search)}`;
+  const path = `${workflowPath(workflow)}/count?${filterQuery(search)}${search.order === "ended" ? "&order=ended" : ""}`;
   const [costlyPath, setCostlyPath] = useState("");
   const isCostly = costlyPath === path;
   /** @param {import("./loading.js").Read} read */
@@ -102,7 +102,7 @@ export function StatusLinks({workflow, search}) {
       ${link("", "all", counts?.count)} ${statuses.map(status => link(status, status, counts?.statuses?.[status]))}
       ${link("overdue", "with an overdue task")}
     </nav>
-    ${lacksIndex(code) && html`<p class="dim" id="no-index">For now, runs can be listed only by key, and not counted. ${failed}</p>`}`;
+    ${failed && html`<p class="dim" id="no-counts">${lacksIndex(code) ? "For now, runs can be listed only by key." : "The runs cannot be counted."} ${failed}</p>`}`;
 }
 
 /** @param {string} [code] of an error */

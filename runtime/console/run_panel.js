@@ -13,8 +13,8 @@ import {RunControls} from "./run_controls.js";
 import {AttributeLinks, statusText} from "./run_list.js";
 import {parseRun} from "./run_search.js";
 import {RunTimeline} from "./run_timeline.js";
-import {keyInUrl, mayAt, workflowPath} from "./targets.js";
-import {taskDialog} from "./task_dialog.js";
+import {keyInUrl, workflowPath} from "./targets.js";
+import {mayReport, taskDialog} from "./task_dialog.js";
 import {signalDialog, signalsOf} from "./workflow_dialogs.js";
 
 /** @typedef {import("./run_search.js").Run} Run */
@@ -41,7 +41,6 @@ function Facts({run}) {
 
 /** @param {{workflow: Workflow, run: Run, runKey: string}} props */
 function OpenTasks({workflow, run, runKey}) {
-  const mayReport = mayAt("write", workflow, {key: runKey, message: null});
   const rows = (run.steps ?? []).flatMap((step, index) =>
     (step.tasks ?? []).map(({item, task}) => {
       const name = `task ${item + 1} of step ${index + 1}`;
@@ -50,7 +49,7 @@ function OpenTasks({workflow, run, runKey}) {
         <th scope="row" class="left">${step.task_type} <small>${name}</small></th>
         <td>${duration(step.waited_ms)}</td>
         <td class="left stored token">${task}</td>
-        <td class="act">${mayReport && html`<${Quiet} label="Report ${name}" act=${report}>Report…<//>`}</td>
+        <td class="act">${mayReport(workflow) && html`<${Quiet} label="Report ${name}" act=${report}>Report…<//>`}</td>
       </tr>`;
     }),
   );

@@ -26,7 +26,7 @@ export function numberProblem({range, words = []}, text) {
 export const member = (object, name) => (isObject(object) && Object.hasOwn(object, name) ? Reflect.get(object, name) : undefined);
 
 /**
- * Returns a value with only the required parts. Its numbers are empty, so that the user has to enter them.
+ * Returns a value with only the required parts. Its numbers are empty unless they have a default, so that the user has to enter them.
  * @param {Type} type
  * @returns {Value}
  */
@@ -54,10 +54,14 @@ export function blankValue(type) {
 }
 
 /** @type {(field: import("./schema_types.js").Field) => [string, Value][]} */
-const blankMembers = ({name, type, tag}) => [
-  [name, blankValue(type)],
-  ...(tag && type.kind === "variant" && type.tags ? [/** @type {[string, Value]} */ ([tag, type.tags[0]])] : []),
-];
+function blankMembers({name, type, fallback, tag}) {
+  if (type.kind !== "variant" || !tag || !type.tags) return [[name, fallback ?? blankValue(type)]];
+  const value = fallback ?? blankValue(type);
+  return [
+    [name, value],
+    [tag, type.tags[fallback === undefined ? 0 : alternativeOf(type, value)]],
+  ];
+}
 
 /**
  * Returns the index of the alternative that a variant holds, or -1.

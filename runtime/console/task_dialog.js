@@ -18,6 +18,13 @@ const reports = [
 ];
 const abandonedText = "The run no longer waits for this attempt of the task.";
 
+/**
+ * A token is no credential: a report needs the grants of a worker.
+ * @param {import("./targets.js").Target} workflow
+ */
+export const mayReport = workflow =>
+  mayAt("read", workflow, {allKeys: true, message: null}) && mayAt("write", workflow, {allKeys: true, message: null});
+
 /** @type {(kind: string, task?: Task) => unknown} */
 function fieldsOf(kind, task) {
   if (kind !== "result") return html`<${Field} name="text" label=${kind === "heartbeat" ? "Progress (optional)" : "Reason"} />`;
@@ -50,11 +57,10 @@ export const taskDialog = (workflow, task) => ({
     const token = task?.token ?? `${form.get("task")}`.trim();
     const body = reportIn(form, token, task);
     // The response to an outcome does not say whether the run has used it.
-    const isChecked = kind !== "heartbeat" && mayAt("read", workflow, {allKeys: true, message: null});
-    if (isChecked && (await ask(`${path}?task=${encodeURIComponent(token)}`)).abandoned) throw new Error(`Nothing was sent. ${abandonedText}`);
+    if (kind !== "heartbeat" && (await ask(`${path}?task=${encodeURIComponent(token)}`)).abandoned) throw new Error(`Nothing was sent. ${abandonedText}`);
     const {abandoned, cancelled} = await request.write(path, {body});
     if (abandoned) throw new Error(abandonedText);
     if (kind === "heartbeat") return cancelled ? "The run has cancelled the task, which should stop." : "The heartbeat is recorded.";
-    return `The ${kind} is reported.${isChecked ? "" : " It has no effect if the run no longer waits for the task."}`;
+    return `The ${kind} is reported.`;
   },
 });

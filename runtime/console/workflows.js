@@ -14,8 +14,8 @@ import {RunFilters, StatusLinks} from "./run_filters.js";
 import {RunList} from "./run_list.js";
 import {RunPanel} from "./run_panel.js";
 import {searchIn} from "./run_search.js";
-import {keyFromUrl, mayAt, TargetSelect, targetsOf, targetText, useTarget, workflowPath} from "./targets.js";
-import {taskDialog} from "./task_dialog.js";
+import {grantedKeys, keyFromUrl, mayAt, TargetSelect, targetsOf, targetText, useTarget, workflowPath} from "./targets.js";
+import {mayReport, taskDialog} from "./task_dialog.js";
 import {mayStart, signalDialog, signalsOf, startDialog} from "./workflow_dialogs.js";
 
 /**
@@ -48,20 +48,23 @@ function Openers({workflow}) {
   const opener = (dialog, text) => html`<button onClick=${() => openDialog(dialog(workflow))}>${text}</button>`;
   return html`${mayStart(workflow) && opener(startDialog, "Start a run…")}
   ${signalsOf(workflow).length > 0 && opener(signalDialog, "Send a signal…")}
-  ${mayAt("write", workflow, {message: null}) && opener(taskDialog, "Report a task…")}`;
+  ${mayReport(workflow) && opener(taskDialog, "Report a task…")}`;
 }
 
 /** @param {{workflow: Workflow}} props */
 function Runs({workflow}) {
   const {run} = place();
   const search = searchIn(place());
+  const {prefix} = search;
+  const readable = grantedKeys("read", workflow, null);
+  const mayList = readable.some(({from, to}) => (from <= prefix || from.startsWith(prefix)) && (!to || prefix < to));
   return html`<section aria-label="Runs">
+      ${readable.length > 0 && html`<${RunFilters} search=${search} />`}
       ${
-        mayAt("read", workflow, {message: null})
-          ? html`<${RunFilters} search=${search} />
-              <div class="toolbar" id="all-runs"><${StatusLinks} ...${{workflow, search}} /><${AllRunsControls} ...${{workflow, search}} /></div>
+        mayList
+          ? html`<div class="toolbar" id="all-runs"><${StatusLinks} ...${{workflow, search}} /><${AllRunsControls} ...${{workflow, search}} /></div>
               <${RunList} ...${{workflow, search}} />`
-          : html`<p class="dim">You may not list the runs of ${targetText(workflow)}.</p>`
+          : html`<p class="dim" id="unlisted">You may not list these runs.</p>`
       }
     </section>
     ${run !== undefined && html`<${RunPanel} workflow=${workflow} runKey=${keyFromUrl(run)} />`}

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What the tests of workflows, actors and entities share: a node with the shop program, and the steps of their dialogs.
 
-const keyspace = {shards: 2, replicas: 1, machine: "services"};
-
-/** Starts a node with the program of tests/scenarios/actor_node/shop.hpp. */
-export const startShop = ({startCluster}, names = ["trips"]) =>
+/** Starts nodes with the program of tests/scenarios/actor_node/shop.hpp. Each shard has one replica. */
+export const startShop = ({startCluster}, names = ["trips"], size = 1) =>
   startCluster({
+    size,
     program: "tests/scenarios/actor_node/actor_node",
     environment: {SHOP: "1"},
-    keyspaces: Object.fromEntries(names.map(name => [name, keyspace])),
+    keyspaces: Object.fromEntries(names.map(name => [name, {shards: 2 * size, replicas: 1, machine: "services"}])),
   });
 
 export function appTools({page, check, expect, until, untilSeen, untilGone, press, refusing, requests}) {

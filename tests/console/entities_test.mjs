@@ -1,203 +1,188 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Checks the tab "Entities" with scripted responses, and then on a node with the program of
-// tests/scenarios/actor_node/inspection.hpp.
+// Checks the tab "Entities" with the actor of tests/scenarios/actor_node/inspection.hpp.
+import {appTools, startShop} from "./app_tools.mjs";
 
 const shelves = "/keyspaces/shelves/actors/shelves";
+const view = "entities?actor=shelves&keyspace=shelves";
 
-/** Returns the steps that both checks take, with the mouse and the keyboard. */
-function stepsOf({page, untilSeen}) {
-  const seen = (selector, text) => untilSeen(15, selector, text);
-  const submit = () => page.locator("dialog footer button:not([type=button])").click();
-  return {
-    seen,
-    submit,
-    click: (within, name) => page.locator(`${within} button::-p-text(${JSON.stringify(name)})`).click(),
-    draft: () => page.$eval("dialog textarea", field => field.value),
-    async open(label) {
-      await page.locator(`#entity button[aria-label^="${label}"]`).click();
-      await page.waitForSelector("dialog[open]");
-    },
-    async save(text) {
-      await page.$eval("dialog textarea", field => field.select());
-      await page.focus("dialog textarea");
-      await page.keyboard.sendCharacter(text);
-      await submit();
-    },
-  };
-}
+export default async function (tools) {
+  const {page, expect, has, press, show, fill, noFaults, fitsPhone, snap, attack} = tools;
+  const {seen, step, open, choose, submit, done, lists, texts, valueIn, inView, script, unforbidden} = appTools(tools);
+  const cluster = await startShop(tools, ["shelves"]);
+  const send = (message, body) => cluster.ask("POST", `${shelves}/${message}`, body);
+  const rowOf = async (name, key = "a") => (await cluster.ask("GET", `${shelves}/entity?key=${key}`)).rows.find(row => row.name === name);
+  const shows = keys => lists("#entities tbody th", keys);
+  await tools.enter(cluster, "alice", view);
 
-export async function checkExactEntities(tools) {
-  const {page, check, expect, has, untilGone} = tools;
-  const {seen, click, open, draft, save} = stepsOf(tools);
-  await check("a node without actors has no tab for entities", async () => {
-    expect(!(await has('nav a[href="#entities"]')), "the tab is shown");
+  await step("a value is added on an empty cluster, once although the response is lost", async () => {
+    await seen("#entities", "No entity matches.");
+    await open("Add a value…");
+    await choose("collection", "1");
+    tools.loseResponse("PUT", "/entity");
+    await submit({key: "new", amount: 5});
+    await press("Try again", "dialog[open]");
+    await done("The value was added.");
+    await seen("#entity td", '"amount":5');
+    await shows(["new"]);
   });
-  const value = String.raw`{"value":[18446744073709551615,1.0,{},[]],"text":"\"value\": {,\\"}`;
-  const row = `{"name":"value","entry":-9007199254740993,"entry_base64":"AQ==","version":"01","value":${value}}`;
-  await page.evaluate(
-    async responses => {
-      const usual = window.fetch;
-      window.fetch = async (path, options) => {
-        if (options?.method === "PUT") window.sent = options.body;
-        return path in responses ? new Response(responses[path]) : usual(path, options);
-      };
-      const {html, render} = await import("/console/preact-htm.js");
-      const {Entities} = await import("/console/entities.js");
-      const {Dialog, onDialog} = await import("/console/actions.js");
-      const props = {actors: [{name: "a"}], workflows: [], view: {keyspaces: []}, grants: [], mayChange: true};
-      const show = dialog =>
-        render(
-          html`<${Entities} ...${props} />${dialog && html`<${Dialog} ...${dialog} close=${() => show(null)} />`}`,
-          document.querySelector("body > main"),
-        );
-      onDialog(show);
-      show(null);
-    },
-    {
-      "/actors/a/entities?limit=25&from=&prefix=": '{"entities":[{"key_base64":"/yY="}],"next":null}',
-      "/actors/a/entity?key=%ff%26&limit=50&from=": `{"rows":[${row}],"timers":[],"next":null}`,
-      "/actors/a/entity?key=%ff%26": "{}",
-    },
-  );
-  await check("an entity with a binary key is shown and corrected with all 64 bits of its integers", async () => {
-    await click("#entities", "&");
-    await seen("#entity td", value);
-    await seen("#entity td", "-9007199254740993");
-    await open("Correct");
-    await save((await draft()).replace("615", "613"));
-    await untilGone(15, "dialog");
-    const sent = (await page.evaluate(() => window.sent)).replace(/\n */g, "").replaceAll(/(?<!\\)": /g, '":');
-    expect(sent === `{"name":"value","entry_base64":"AQ==","version":"01","value":${value.replace("615", "613")}}`, sent);
+  await step("adding does not replace a value", async () => {
+    await open("Add a value…");
+    await choose("collection", "1");
+    await submit({amount: 6});
+    await seen("dialog[open] .failed", "already has this value");
+    expect((await rowOf("fees", "new")).value.amount === 5, "it was replaced");
   });
-}
+  await step("a map's entry is added with its typed key, and the actor sees it", async () => {
+    await open("Add a value…");
+    await seen("dialog[open] legend", "(string, int16)");
+    await noFaults("the dialog that adds an entry");
+    await snap("add");
+    await submit({"entry[0]": "Emma", "entry[1]": -2, title: "Emma"});
+    await done("The value was added.");
+    await seen("#entity td", '["Emma",-2]');
+    await open("Send a message to this entity");
+    await choose("type", "Browse");
+    expect((await valueIn("shelf")) === "new", "the key is not filled in");
+    await submit({shelf: "other"});
+    await seen("dialog[open] .failed", "does not have the key");
+    await submit({shelf: "new"});
+    await lists("dialog[open] pre", ["1"]);
+  });
 
-export async function checkEntities(tools) {
-  const {page, check, expect, ask, control, logIn, has, untilGone, noFaults, snap, attack, address} = tools;
-  const {seen, submit, click, open, draft, save} = stepsOf(tools);
-  const send = (message, body) => ask("POST", `${shelves}/${message}`, JSON.stringify(body));
-  const rowOf = async name => JSON.parse(await ask("GET", `${shelves}/entity?key=a`)).rows.find(row => row.name === name);
-  const keys = () => page.$$eval("#entities tbody th", cells => cells.map(cell => cell.textContent));
-  /** A failed check must not leave its dialog in the way of the next one. */
-  async function step(what, how) {
-    await check(what, how);
-    await page.keyboard.press("Escape");
-    await untilGone(15, "dialog");
-  }
-  async function list(prefix) {
-    await page.$eval("input[name=prefix]", field => field.select());
-    await page.type("input[name=prefix]", prefix);
-    await click("main", "List");
-  }
-
-  await control("start", "entities");
-  await page.goto(`${address}/console/`);
-  await logIn();
-  await page.locator('nav a[href="#entities"]').click();
   const numbered = Array.from({length: 55}, (_, number) => `k${number + 10}`);
-  await Promise.all(numbered.map(shelf => send("Dust", {shelf})));
-  await Promise.all(numbered.map(title => send("Shelve", {shelf: "many", title})));
+  await Promise.all(numbered.flatMap(name => [send("Dust", {shelf: name}), send("Shelve", {shelf: "many", title: name})]));
   await send("Shelve", {shelf: attack, title: attack});
   await send("Shelve", {shelf: "a", title: "Emma", place: -2});
   await send("Dust", {shelf: "a"});
-  await page.select("select[name=root]", shelves);
 
-  await step("the keys of a prefix are listed in pages, across shards", async () => {
-    await list("k");
-    await untilGone(15, "#entities tr:nth-child(26)");
-    await seen("#entities", "k34");
-    const listed = await keys();
-    for (const last of ["k59", "k64"]) {
-      await click("#entities", "Next page");
-      await seen("#entities", last);
-      listed.push(...(await keys()));
+  await step("the keys of a prefix are listed in pages across shards, and a reload keeps the page and the entity", async () => {
+    await fill("[name=prefix]", "k");
+    await shows(numbered.slice(0, 25));
+    for (const [link, first] of [["Next page", 25], ["Next page", 50], ["Previous page", 25]]) {
+      await press(link, "#entities");
+      await shows(numbered.slice(first, first + 25));
     }
-    expect(`${listed}` === `${numbered}`, `the keys are ${listed}`);
-    expect(!(await has("#entities button", "Next page")), "the last page has a next one");
-    await click("#entities", "First page");
-    await seen("#entities", "k10");
+    await page.setViewport({width: 390, height: 600});
+    await press("k36", "#entities");
+    await inView("#entity h2");
+    await page.reload();
+    await lists("#entities tr[aria-current]", ["k36"]);
+    await seen("#entity th", "dusted");
   });
+  await page.setViewport({width: 1440, height: 1000});
   await step("an entity's rows come in pages", async () => {
-    await list("m");
-    await click("#entities", "many");
+    await show(`${view}&key=many`);
     await seen("#entity td", '["k10",0]');
-    await click("#entity", "Next page");
+    await press("Next page", "#entity");
     await seen("#entity td", '["k64",0]');
   });
   await step("an entity's key, entries, values and timers stay text", async () => {
-    await list("<");
-    await click("#entities", "<img");
+    await press(attack, "#entities");
     await seen("#entity h2", attack);
     for (const table of ["rows", "timers"]) await seen(`#entity .${table} td`, attack);
-    await open("Correct books");
-    expect(!(await has("img")), "a text became an element");
+    await open(`Correct books ${JSON.stringify([attack, 0])}`);
+    expect((await valueIn("title")) === attack && !(await has("img")), "a text became an element");
   });
   await step("a value is corrected, after the node has refused a wrong field", async () => {
-    await list("a");
-    await seen("#entities tr:only-child th button", "a");
-    await click("#entities", "a");
+    await show(`${view}&prefix=a&key=a`);
     await seen("#entity .timers td", '{"shelf":"a"}');
     await noFaults("an entity");
     await snap("entity");
     await open("Correct fees");
-    await save("{amount");
-    await seen("dialog .failed", "not valid JSON");
-    await save('{"amuont": 7}');
-    await seen("dialog .failed", "amuont");
-    await save('{"amount": 7}');
-    await seen("#notice", "The row was corrected.");
+    await press("Edit as JSON", "dialog[open]");
+    await submit({value: '{"amuont": 7}'});
+    await seen("dialog[open] .failed", "amuont");
+    await submit({value: '{"amount": 7}'});
+    await done("The row was corrected.");
     await seen("#entity td", '"amount":7');
   });
   await step("a value that has changed meanwhile is shown, and overwritten only on request", async () => {
     await open("Correct dusted");
     await send("Dust", {shelf: "a"});
-    await save("40");
-    await seen("dialog .failed", "Not saved: the row has changed since you opened it.");
-    await seen("dialog pre", "2");
-    expect((await draft()) === "40" && (await rowOf("dusted")).value === 2, "the input or the other value is lost");
+    await submit({value: 40});
+    await seen("dialog[open] .failed", "Not saved: the row has changed since you opened it.");
+    await seen("dialog[open] pre", "2");
+    expect((await valueIn("value")) === "40" && (await rowOf("dusted")).value === 2, "the input or the other value is lost");
     await noFaults("a correction's conflict");
-    await click("dialog", "Overwrite");
-    await untilGone(15, "dialog");
-    expect((await rowOf("dusted")).value === 40, "it was not overwritten");
+    await press("Overwrite", "dialog[open]");
+    await done("The row was corrected.");
+    await lists("#entity .rows tr:nth-child(2) td:nth-of-type(2)", ["40"]);
   });
   await step("a row without a declared type is corrected as bytes", async () => {
     await open("Correct undeclared");
-    await page.select("dialog [name=format]", "hex");
-    await save("02 ff 41");
+    await choose("format", "hex");
+    await submit({value: "02 ff 41"});
     await seen("#entity td", "\\x02\\xffA");
   });
-  await step("a map's entry is erased, and a changed row only on request", async () => {
-    await open("Erase books");
+  await step("a map's entry is erased and restored", async () => {
+    const before = await rowOf("books");
+    await open('Erase books ["Emma",-2]');
     await submit();
-    await seen("#notice", "The row was erased.");
+    await done("The row was erased.");
     expect(!(await rowOf("books")), "the entry is still there");
+    await open('Restore books ["Emma",-2]');
+    await submit();
+    await done("The row was restored.");
+    expect(JSON.stringify(await rowOf("books")) === JSON.stringify(before), "the entry is another");
+  });
+  await step("a changed row is erased only on request", async () => {
     await open("Erase dusted");
     await send("Dust", {shelf: "a"});
     await submit();
-    await seen("dialog .failed", "Not erased: the row has changed");
-    await seen("dialog pre", "41");
-    await click("dialog", "Erase anyway");
-    await untilGone(15, "dialog");
+    await seen("dialog[open] .failed", "Not erased: the row has changed");
+    await seen("dialog[open] pre", "41");
+    await press("Erase anyway", "dialog[open]");
+    await done("The row was erased.");
+    await seen("#entity td", "erased");
     expect(!(await rowOf("dusted")), "the value is still there");
   });
-  await step("a row that was erased meanwhile is not created again", async () => {
+  await step("a row that was erased meanwhile is created again only on request", async () => {
     await open("Correct fees");
     const {name, version} = await rowOf("fees");
-    await ask("PUT", `${shelves}/entity?key=a`, JSON.stringify({name, version, erase: true}));
-    await submit();
-    await seen("dialog .failed", "the row was erased");
+    await cluster.ask("PUT", `${shelves}/entity?key=a`, {name, version, erase: true});
+    await submit({amount: 8});
+    await seen("dialog[open] .failed", "the row was erased");
     expect(!(await rowOf("fees")), "the row is back");
+    await press("Create again", "dialog[open]");
+    await seen("#entity td", '"amount":8');
   });
   await step("a workflow's rows have no buttons, and fit a telephone", async () => {
-    await ask("POST", "/workflows/delivery", JSON.stringify({shelf: "a", title: "Emma"}));
-    await page.select("select[name=root]", "/actors/delivery");
-    await untilGone(15, "#entity");
-    await click("#entities", "a");
+    await cluster.ask("POST", "/workflows/delivery", {shelf: "a", title: "Emma"});
+    await page.select("select[name=actor]", "#entities?actor=delivery");
+    await shows(["a"]);
+    await press("a", "#entities");
     await seen("#entity", "cannot be corrected");
     await seen("#entity td", "bytes");
-    expect(!(await has("#entity td button")), "a row has a button");
-    await page.setViewport({width: 390, height: 844});
-    const more = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
-    await page.setViewport({width: 1440, height: 1000});
-    expect(more <= 0, `the tab is ${more} pixels too wide`);
+    expect(!(await has("#entity button")), "it has a button");
+    await fitsPhone();
   });
+  await step("an entity with a binary key is shown and corrected with all 64 bits of its integers", async () => {
+    const value = String.raw`{"value":[18446744073709551615,1.0,{},[]],"text":"\"value\": {,\\"}`;
+    const row = `{"name":"value","entry":-9007199254740993,"entry_base64":"AQ==","version":"01","value":${value}}`;
+    await script({
+      "/entities": [200, '{"entities":[{"key_base64":"/yY="}],"next":null}'],
+      "/entity.key=%ff%26": [200, `{"rows":[${row}],"timers":[],"next":null}`],
+    });
+    await show(view);
+    await press("\\xff&", "#entities");
+    await seen("#entity td", value);
+    await open("Correct value -9007199254740993");
+    await submit({value: (await valueIn("value")).replace("615", "613")});
+    await done("The row was corrected.");
+    const [sent] = (await page.evaluate(() => window.sent)).map(text => text.replace(/\n */g, "").replaceAll(/(?<!\\)": /g, '":'));
+    expect(sent.endsWith(` {"name":"value","entry_base64":"AQ==","version":"01","value":${value.replace("615", "613")}}`), sent);
+  });
+  await step("a reader with one prefix sees its keys, and may only query them", () =>
+    unforbidden(async () => {
+      await cluster.addUser("paul", [{verbs: ["read"], keyspace: "shelves", service: "actors", prefix: "shelves/k6"}]);
+      await tools.enter(cluster, "paul", "entities");
+      await shows(numbered.slice(50));
+      await seen("main", "Only administrators");
+      expect(!(await has("#entities tbody a")) && !(await has("main button", "Add a value")), "it offers what needs admin");
+      await open("Send a message to shelves in shelves");
+      expect(`${await texts("dialog[open] option")}` === "Browse (query)", "it offers commands");
+      await submit({shelf: "k60"});
+      await lists("dialog[open] pre", ["0"]);
+    }),
+  );
 }
