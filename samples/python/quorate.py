@@ -29,6 +29,7 @@ import collections
 import contextlib
 import copy
 import dataclasses
+import datetime
 import errno
 import http.client
 import importlib
@@ -49,7 +50,7 @@ import urllib.parse
 import uuid
 from collections.abc import Callable, Coroutine, Generator, Iterable, Iterator, Mapping
 from queue import Empty, SimpleQueue
-from typing import Any
+from typing import Any, Optional
 
 __all__ = ["Actor", "Cluster", "Event", "Keyspace", "KeyspaceWatch", "Lock", "LockLost", "Pending", "Pool",
            "Refused", "RunFailed", "Task", "TaskCancelled", "TaskDeferred", "TaskRejected", "UnknownOutcome",
@@ -1866,6 +1867,29 @@ class Actor:
             handler, stop or threading.Event())
 
 
+_TimeRange = tuple[Optional[datetime.datetime], Optional[datetime.datetime]]
+
+
+def _run_filter(status: str | Iterable[str], prefix: str | bytes, attributes: Mapping[str, str] | None,
+                started: _TimeRange, ended: _TimeRange) -> dict[str, object]:
+    """Returns the parameters that select runs."""
+    parameters: dict[str, object] = {"status": status if isinstance(status, str) else ",".join(status),
+                                     "prefix": prefix}
+    for name, value in (attributes or {}).items():
+        # None would drop the condition, and so select the runs of every tenant.
+        if value is None:
+            raise TypeError(f"the attribute {name!r} must have a value, not None")
+        parameters[f"attribute.{name}"] = value
+    for name, times in ("started", started), ("ended", ended):
+        is_pair = isinstance(times, (tuple, list)) and len(times) == 2
+        if not is_pair or not all(one is None or isinstance(one, datetime.datetime) for one in times):
+            raise TypeError(f"{name} must be (from, before), each a datetime or None, not {times!r}")
+        for bound, one in zip(("from", "before"), times):
+            if one is not None:
+                parameters[f"{name}_{bound}_ms"] = max(round(one.timestamp() * 1000), 0)
+    return parameters
+
+
 class Workflow:
     """A workflow. It uses its cluster's connection and thread.
 
@@ -1964,20 +1988,36 @@ class Workflow:
         return self._described(self._cluster._json("GET", self._run_path("/run", key)))
 
     def runs(self, status: str | Iterable[str] = (), prefix: str | bytes = "", *,
+             attributes: Mapping[str, str] | None = None, started: _TimeRange = (None, None),
+             ended: _TimeRange = (None, None), order: str | None = None, limit: int | None = None,
              check: bool = False) -> Iterator[dict[str, Any]]:
-        """Yields the runs that the user may read, without their steps, in the order of their keys.
+        """Yields the runs that the user may read and that meet all conditions, without their steps.
 
+        attributes: The values that the workflow has given to `flow.set_attribute`.
+        started, ended: From the first datetime on, and before the second. Either may be None.
+        order: "key", or "started" or "ended" for the latest first. Default: the time that has a range.
+        limit: The most runs to yield.
         check: Only the unfinished runs that the answering nodes' program cannot replay, or replays
             with other messages. The latter have `continues`.
         """
-        parameters = {"status": status if isinstance(status, str) else ",".join(status), "prefix": prefix,
-                      "check": int(check)}
-        yield from map(self._described, self._listed("runs", parameters))
+        parameters = _run_filter(status, prefix, attributes, started, ended)
+        parameters |= {"order": order, "check": int(check)}
+        listed = self._listed("runs", parameters, math.inf if limit is None else limit)
+        yield from map(self._described, listed)
 
-    def _listed(self, route: str, parameters: Mapping[str, object]) -> Iterator[dict[str, Any]]:
-        while True:
-            page = self._cluster._json("GET", self._path("/" + route, limit=1000, **parameters))
+    def count_runs(self, status: str | Iterable[str] = (), prefix: str | bytes = "", *,
+                   attributes: Mapping[str, str] | None = None, started: _TimeRange = (None, None),
+                   ended: _TimeRange = (None, None)) -> dict[str, Any]:
+        """Returns the `count` of the runs that `runs` would yield, and that of each of their `statuses`."""
+        parameters = _run_filter(status, prefix, attributes, started, ended)
+        return dict(self._cluster._json("GET", self._path("/count", **parameters)))
+
+    def _listed(self, route: str, parameters: Mapping[str, object],
+                left: float = math.inf) -> Iterator[dict[str, Any]]:
+        while left > 0:
+            page = self._cluster._json("GET", self._path("/" + route, limit=min(left, 1000), **parameters))
             yield from page[route]
+            left -= len(page[route])
             if page["next"] is None:
                 return
             parameters = {**parameters, "from": page["next"]}
@@ -2007,27 +2047,27 @@ class Workflow:
         return self._described(self._cluster._json("POST", self._run_path("/erase", key)))
 
     def cancel_all(self, status: str | Iterable[str] = ("running", "stopped"),
-                   prefix: str | bytes | None = None, *, reason: str = "") -> int:
-        """Cancels the runs with this status and prefix one by one, and returns their number.
+                   prefix: str | bytes | None = None, *, reason: str = "", **conditions: Any) -> int:
+        """Cancels the runs that `runs` yields for these arguments one by one, and returns their number.
 
         An empty prefix raises ValueError. Leave it out to select all keys.
         """
-        return self._control_all(status, prefix, lambda key: self.cancel(key, reason))
+        return self._control_all(status, prefix, conditions, lambda key: self.cancel(key, reason))
 
     def retry_all(self, status: str | Iterable[str] = "stopped", prefix: str | bytes | None = None, *,
-                  resend: bool = False, accept_changes: bool = False) -> int:
+                  resend: bool = False, accept_changes: bool = False, **conditions: Any) -> int:
         """The same for `retry`."""
-        return self._control_all(status, prefix,
+        return self._control_all(status, prefix, conditions,
                                  lambda key: self.retry(key, resend=resend, accept_changes=accept_changes))
 
     def _control_all(self, status: str | Iterable[str], prefix: str | bytes | None,
-                     control: Callable[[str | bytes], object]) -> int:
+                     conditions: Mapping[str, Any], control: Callable[[str | bytes], object]) -> int:
         if prefix in ("", b""):
             raise ValueError("the prefix is empty; leave it out to select all runs")
         if not (status := status if isinstance(status, str) else ",".join(status)):
             raise ValueError('the status is empty; name one, such as "running"')
         accepted = 0
-        for run in self.runs(status, prefix or ""):
+        for run in self.runs(status, prefix or "", **conditions):
             try:
                 control(run["key"])
                 accepted += 1

@@ -33,6 +33,7 @@ class WorkerUpgradeTest(unittest.TestCase):
         self.cluster = self.enterContext(ArchivedCluster(BUILD, f"{TASK_EVENTS_RELEASE}/checkout-killed"))
         self.cluster.open()
         self.checkout = self.client().workflow("checkout")
+        self.archived_runs = {run["key"] for run in self.checkout.runs()}
         self.tasks: dict[str, list[Any]] = defaultdict(list)
         self.mailed: dict[ModuleType, set[str]] = defaultdict(set)
         self.has_queues, self.is_closed = threading.Event(), threading.Event()
@@ -121,6 +122,10 @@ class WorkerUpgradeTest(unittest.TestCase):
             self.checkout.complete(self.tasks["beats"][0].task)
             self.assertEqual(self.checkout.result("beats", TIMEOUT_SECONDS), "paid")
 
+        # The runs that 0.6.0 has stored are in the index too.
+        found = {run["key"] for run in self.checkout.runs(order="started")}
+        self.assertGreater(found, {*orders, "beats"})
+        self.assertLessEqual(self.archived_runs, found)
         wait_until("the consumer's end",
                    lambda: "mailer" not in self.cluster.run_cli("actor", "consumers", "--keyspace=checkouts"))
         with self.assertRaisesRegex(self.old.Refused, "task queues"):
@@ -152,11 +157,14 @@ class RestoredLevelTest(unittest.TestCase):
         wait_until("the stop", lambda: [run["status"] for run in errands.runs()] == ["running", "stopped"])
         node.stop().start(WORKFLOWS="first", **start).wait_until_ready()
 
+        with self.assertRaisesRegex(quorate.Refused, "feature level 10"):
+            errands.count_runs()
         with serving(client._copy().workflow("errand"), "GetQuote", quote, queue="other"):
             wait_until("the level", lambda: cluster.cli("level", str(TASK_QUEUES_LEVEL)).returncode == 0)
             wait_until("the worker", lambda: errands.queue("other")["queue"]["workers"] == 1)
             wait_until("the tasks", lambda: errands.queue("GetQuote")["queue"]["waiting"] == 3)
         self.assertIn(still_open.id, [task["id"] for task in errands.queue("GetQuote")["oldest"]])
+        self.assertEqual([run["key"] for run in errands.runs("stopped", order="started")], ["stopped"])
         errands.retry("stopped")
         with serving(client._copy().workflow("errand"), "GetQuote", quote):
             for key in "running", "stopped":

@@ -26,9 +26,10 @@ export type {
   Rate,
 } from "./queue.ts";
 export type { Run, RunStatus, RunStep, StepOutcome } from "./run.ts";
+export type { RunCounts, RunFilter, RunSearch, TimeRange } from "./run_filter.ts";
 export type { ChangeOptions, GetOptions, PutOptions, Store } from "./store.ts";
 export { type Task, TaskCancelled, TaskDeferred, TaskRejected, type WorkerOptions } from "./task.ts";
 export { toBytes, toText } from "./text.ts";
 export type { ReadOptions, RequestOptions, WriteOptions } from "./transport.ts";
 export type { KeyChange, Revision, WatchOptions } from "./watch.ts";
-export type { RunFilter, SignalOptions, Workflow } from "./workflow.ts";
+export type { SignalOptions, Workflow } from "./workflow.ts";

@@ -84,15 +84,18 @@ export class Route {
     path: string,
     list: string,
     query: Query,
-    options: RequestOptions,
+    options: RequestOptions & { limit?: number },
   ): AsyncGenerator<Item, void> {
     let from: string | undefined;
-    do {
-      const request = { method: "GET", path, query: { ...query, limit: 1000, from } } as const;
+    for (let left = options.limit ?? Infinity; left > 0; ) {
+      const request = { method: "GET", path, query: { ...query, limit: Math.min(left, 1000), from } } as const;
       const page = await this.ask<Record<string, Item[]> & { next: string | null }>(request, options);
-      yield* page[list] ?? [];
-      from = page.next ?? undefined;
-    } while (from !== undefined);
+      const items = page[list] ?? [];
+      yield* items;
+      if (page.next === null) return;
+      from = page.next;
+      left -= items.length;
+    }
   }
 
   /** The next request reports an unknown actor. */

@@ -23,6 +23,8 @@ export interface RunStep {
   winner?: number;
   /** The last heartbeats of its open tasks. `Run.waiting` lacks them. */
   progress?: { item: number; text: string }[];
+  /** The tokens of its open tasks, up to 100 in a run. `Run.waiting` lacks them too. */
+  tasks?: { item: number; task: string }[];
   outcomes: StepOutcome[];
 }
 
@@ -32,6 +34,8 @@ export interface Run<Input = unknown, Result = unknown> {
   status: RunStatus;
   /** From `flow.set_status`. */
   statusText?: string;
+  /** From `flow.set_attribute`. */
+  attributes?: Record<string, string>;
   /** From `flow.set_status_value`. */
   statusValue?: unknown;
   /** Why it has stopped, or has ended without a result. */

@@ -4,7 +4,7 @@ import { isObject } from "./json.ts";
 import { hasEscapedBytes, toBytes, toText } from "./text.ts";
 
 /** These hold a value of the user's program, whose names stay as they are. */
-const USER_FIELDS = new Set(["body", "input", "response", "result", "status_value"]);
+const USER_FIELDS = new Set(["attributes", "body", "input", "response", "result", "status_value"]);
 const BIGINT_FIELDS = new Set(["revision", "create_revision", "mod_revision", "lease", "position", "from"]);
 const BASE64 = "_base64";
 

@@ -5,7 +5,8 @@ import { own, stringify } from "./json.ts";
 import { described, type NameIn, type Program, type ProgramTypes, type WorkflowTypes } from "./program.ts";
 import { Queue, type QueueSummary } from "./queue.ts";
 import { pathSegment, type Route } from "./route.ts";
-import type { Run, RunStatus } from "./run.ts";
+import type { Run } from "./run.ts";
+import { queryOf, type RunCounts, type RunFilter, type RunSearch } from "./run_filter.ts";
 import {
   cancellationIn,
   failureReport,
@@ -29,11 +30,6 @@ type RunEnd = { status: "pending" | "completed" | RunFailed["status"]; result?: 
 export interface SignalOptions<Input> extends WriteOptions, WaitOptions {
   /** Starts the run with this input in the same request, unless the key has one. */
   start?: Input;
-}
-
-export interface RunFilter extends RequestOptions {
-  status?: RunStatus | readonly RunStatus[];
-  prefix?: string;
 }
 
 export class Workflow<Flow extends WorkflowTypes = WorkflowTypes, Types extends ProgramTypes = ProgramTypes> {
@@ -146,10 +142,15 @@ export class Workflow<Flow extends WorkflowTypes = WorkflowTypes, Types extends 
     return this.#decoded(await this.#route.ask({ method: "GET", path: "/run", query }, options));
   }
 
-  /** Yields the runs that the user may read, without their steps, in the order of their keys. */
-  async *runs(filter: RunFilter = {}): AsyncGenerator<RunOf<Flow>, void> {
-    const query = { status: filter.status && [filter.status].flat().join(), prefix: filter.prefix };
-    for await (const run of this.#route.items<Run>("/runs", "runs", query, filter)) yield this.#decoded(run);
+  /** Yields the runs that the user may read and that meet all conditions, without their steps. */
+  async *runs(search: RunSearch = {}): AsyncGenerator<RunOf<Flow>, void> {
+    const query = { ...queryOf(search), order: search.order };
+    for await (const run of this.#route.items<Run>("/runs", "runs", query, search)) yield this.#decoded(run);
+  }
+
+  /** Counts the runs that `runs` would yield. */
+  async countRuns(filter: RunFilter = {}): Promise<RunCounts> {
+    return this.#route.ask({ method: "GET", path: "/count", query: queryOf(filter) }, filter);
   }
 
   /** Asks a run to undo its work and end. Like the next two, it returns the run as it is afterwards. */

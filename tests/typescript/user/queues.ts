@@ -13,6 +13,11 @@ test("a worker gets only its queue's tasks, by priority and however large", asyn
   await batch.start({ name: "high", queue: "gpu 1", group: "zenith", priority: 5 });
   await until("the tasks", async () => (await batch.queue("gpu 1").show()).queue.waiting === 3);
 
+  const newest = await Array.fromAsync(batch.runs({ started: { from: new Date(0) }, limit: 2 }));
+  assert.deepEqual(newest.map(({ attributes }) => attributes), [{ tenant_id: "zenith" }, { tenant_id: "acme" }]);
+  assert.equal((await batch.countRuns({ attributes: { tenant_id: "acme" } })).statuses.running, 1);
+  await assert.rejects(batch.countRuns({ attributes: { tenant_id: undefined as never } }), TypeError);
+
   const seen: unknown[] = [];
   const controller = new AbortController();
   t.after(() => controller.abort());
