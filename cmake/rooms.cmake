@@ -31,8 +31,11 @@ set(external_runtime_etcd_node quorate_external::prometheus-cpp-core)
 set(external_runtime_ports_http_pages ${json} OpenSSL::Crypto)
 # CLI11 has headers only, and nobody who links this needs them.
 set(external_runtime_cli ${json} OpenSSL::Crypto Threads::Threads)
+set(external_runtime_cli_requests ${json})
+set(external_runtime_cli_doctor ${json} Threads::Threads)
 set(external_runtime_backup ${boost} ${json} OpenSSL::Crypto Threads::Threads)
 set(external_runtime_recovery ${json})
+set(external_runtime_server ${json})
 set(external_runtime_client ${json})
 set(external_runtime_transport CAF::io OpenSSL::SSL OpenSSL::Crypto)
 

@@ -6,8 +6,8 @@
 #include "runtime/cli/backup_commands.hpp"
 #include "runtime/cli/cut_parts.hpp"
 #include "runtime/cli/keyspace_backup.hpp"
-#include "runtime/cli/keyspace_info.hpp"
 #include "runtime/cli/output.hpp"
+#include "runtime/cli/requests/keyspace_info.hpp"
 #include "runtime/cli/verbs.hpp"
 
 #include <nlohmann/json.hpp>

@@ -4,8 +4,8 @@
 #include "runtime/cli/backup_commands.hpp"
 #include "runtime/cli/backup_manifest.hpp"
 #include "runtime/cli/cut_download.hpp"
-#include "runtime/cli/keyspace_info.hpp"
 #include "runtime/cli/output.hpp"
+#include "runtime/cli/requests/keyspace_info.hpp"
 #include "runtime/cli/verbs.hpp"
 
 #include <nlohmann/json.hpp>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // quorate bench: a closed-loop load generator.
 #include "runtime/cli/command.hpp"
-#include "runtime/cli/keyspace_info.hpp"
 #include "runtime/cli/output.hpp"
+#include "runtime/cli/requests/keyspace_info.hpp"
 #include "runtime/cli/verbs.hpp"
 
 #include <nlohmann/json.hpp>

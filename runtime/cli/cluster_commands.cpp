@@ -2,10 +2,10 @@
 // The subcommands that show and change the members and the settings of a cluster.
 #include "runtime/base/json/user_json.hpp"
 #include "runtime/cli/command.hpp"
-#include "runtime/cli/keyspace_info.hpp"
 #include "runtime/cli/member_trim.hpp"
 #include "runtime/cli/output.hpp"
 #include "runtime/cli/reconfiguration.hpp"
+#include "runtime/cli/requests/keyspace_info.hpp"
 #include "runtime/cli/status_summary.hpp"
 #include "runtime/cli/verbs.hpp"
 

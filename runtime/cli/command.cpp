@@ -294,15 +294,4 @@ command& command::with_details(std::string_view text) {
   return *this;
 }
 
-std::vector<std::string> split_words(std::string_view text, std::string_view separators) {
-  std::vector<std::string> out;
-  for (std::size_t at = 0; at < text.size();) {
-    const auto end = std::min(text.find_first_of(separators, at), text.size());
-    if (end > at)
-      out.emplace_back(text.substr(at, end - at));
-    at = end + 1;
-  }
-  return out;
-}
-
 }  // namespace quorate::cli

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "runtime/cli/asking.hpp"
+#include "runtime/cli/requests/value_texts.hpp"
 
 #include <cstdint>
 #include <map>
@@ -148,9 +149,6 @@ void add_new_command(command& root);
 void add_dev_command(command& root);
 void add_bench_command(command& root);
 void add_completion_command(command& root);
-
-/// Returns the non-empty parts of `text` between the characters of `separators`.
-[[nodiscard]] std::vector<std::string> split_words(std::string_view text, std::string_view separators = " ");
 
 /// Without --keyspace, it selects that of the actor's class, unless group 0 still has data of the actor and so accepts it.
 [[nodiscard]] common actor_settings(const invocation& args);

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/cli/dev_program.hpp"
 
-#include "runtime/cli/actor_diagnosis.hpp"
 #include "runtime/cli/dev_cluster.hpp"
-#include "runtime/cli/diagnosis.hpp"
+#include "runtime/cli/doctor/actor_diagnosis.hpp"
+#include "runtime/cli/doctor/diagnosis.hpp"
+#include "runtime/cli/doctor/program_diagnosis.hpp"
 #include "runtime/cli/output.hpp"
-#include "runtime/cli/program_diagnosis.hpp"
 #include "runtime/cli/verbs.hpp"
 #include "runtime/shards/shard_limits.hpp"
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // `quorate erase` and `quorate purge`.
 #include "runtime/cli/actor_scopes.hpp"
-#include "runtime/cli/cluster_survey.hpp"
+#include "runtime/cli/doctor/cluster_survey.hpp"
 #include "runtime/cli/group_repairs.hpp"
 #include "runtime/cli/output.hpp"
 #include "runtime/cli/verbs.hpp"

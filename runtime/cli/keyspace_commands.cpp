@@ -4,10 +4,10 @@
 #include "runtime/cli/command.hpp"
 #include "runtime/cli/confirmation.hpp"
 #include "runtime/cli/keyspace_backup.hpp"
-#include "runtime/cli/keyspace_info.hpp"
 #include "runtime/cli/keyspace_poll.hpp"
 #include "runtime/cli/output.hpp"
 #include "runtime/cli/reconfiguration.hpp"
+#include "runtime/cli/requests/keyspace_info.hpp"
 #include "runtime/cli/verbs.hpp"
 #include "runtime/shards/shard_limits.hpp"
 

@@ -2,7 +2,7 @@
 // Reads and writes the Secrets of the Kubernetes namespace in which this process runs.
 #pragma once
 
-#include "runtime/cli/endpoints.hpp"
+#include "runtime/cli/requests/endpoints.hpp"
 
 namespace quorate::cli {
 

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/cli/member_trim.hpp"
 
-#include "runtime/cli/keyspace_info.hpp"
 #include "runtime/cli/output.hpp"
 #include "runtime/cli/reconfiguration.hpp"
+#include "runtime/cli/requests/keyspace_info.hpp"
 #include "runtime/cli/verbs.hpp"
 #include "runtime/shards/surplus_nodes.hpp"
 

@@ -3,7 +3,6 @@
 
 #include "runtime/encoding/controls.hpp"
 #include "runtime/encoding/hex.hpp"
-#include "runtime/encoding/utc_time.hpp"
 #include "runtime/encoding/utf8.hpp"
 
 #include <nlohmann/json.hpp>
@@ -12,7 +11,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <cstdio>
 #include <ctime>
 
@@ -153,13 +151,6 @@ void print_result(bool as_json, const reply& response, const std::string& field)
     print_record({text_of(object, field)});
 }
 
-std::string shell_word(const std::string& text) {
-  std::string out = "'";
-  for (const auto c : text)
-    out += c == '\'' ? std::string{"'\\''"} : std::string{c};
-  return out + "'";
-}
-
 void print_note(std::string_view message) {
   std::fprintf(stderr, "quorate: %s\n", encoding::escape_controls(message, "\t\n\r").c_str());
 }
@@ -167,23 +158,6 @@ void print_note(std::string_view message) {
 void flush_output() {
   if (std::fflush(stdout) != 0 || std::ferror(stdout) != 0)
     throw std::runtime_error{"the output cannot be written"};
-}
-
-std::string size_text(std::uint64_t bytes) {
-  constexpr std::array units{"bytes", "KiB", "MiB", "GiB", "TiB"};
-  auto value = static_cast<double>(bytes);
-  std::size_t unit = 0;
-  for (; value >= 1024 && unit + 1 < units.size(); ++unit)
-    value /= 1024;
-  std::array<char, 64> text{};
-  std::snprintf(text.data(), text.size(), "%.*f %s", unit == 0 ? 0 : 1, value, units[unit]);
-  return text.data();
-}
-
-std::string time_text(std::int64_t unix_seconds) {
-  const auto time = std::chrono::sys_seconds{std::chrono::seconds{unix_seconds}};
-  constexpr std::chrono::sys_days last_day{std::chrono::year::max() / 12 / 31};
-  return encoding::format_utc("{:%FT%TZ}", std::min<std::chrono::sys_seconds>(time, last_day));
 }
 
 progress_line::progress_line() : enabled_(isatty(STDERR_FILENO) != 0) {}

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "runtime/cli/asking.hpp"
+#include "runtime/cli/requests/value_texts.hpp"
 
 #include <chrono>
 #include <cstdint>
@@ -19,9 +20,6 @@ using table = std::vector<std::vector<std::string>>;
 /// Writes a backslash, tab, newline and carriage return as \\, \t, \n and \r, and each byte of another
 /// control character or of invalid UTF-8 as \xHH. The shell's `printf %b` reverses this.
 [[nodiscard]] std::string escaped(std::string_view bytes);
-
-/// Quotes a text as one word for a POSIX shell.
-[[nodiscard]] std::string shell_word(const std::string& text);
 
 /// Removes the white space between the tokens of valid JSON and escapes the control characters that JSON
 /// allows in strings. Numbers and the order of fields stay as they are.
@@ -44,11 +42,6 @@ void print_result(bool as_json, const reply& response, const std::string& field)
 void print_note(std::string_view message);
 /// Throws std::runtime_error if standard output cannot be written.
 void flush_output();
-
-/// "1.5 GiB".
-[[nodiscard]] std::string size_text(std::uint64_t bytes);
-/// "2026-01-31T12:00:00Z".
-[[nodiscard]] std::string time_text(std::int64_t unix_seconds);
 
 /// Appends to `text` what `print` is given, instead of printing it, for as long as this object lives.
 class captured_output {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The subcommands for pools and singletons.
 #include "runtime/cli/command.hpp"
+#include "runtime/cli/doctor/pool_diagnosis.hpp"
 #include "runtime/cli/output.hpp"
-#include "runtime/cli/pool_diagnosis.hpp"
 #include "runtime/cli/split_following.hpp"
 #include "runtime/cli/verbs.hpp"
 

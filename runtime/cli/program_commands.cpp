@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The subcommands for the nodes' programs, and for faults of their handlers.
 #include "runtime/cli/command.hpp"
+#include "runtime/cli/doctor/program_diagnosis.hpp"
 #include "runtime/cli/output.hpp"
-#include "runtime/cli/program_diagnosis.hpp"
 #include "runtime/cli/verbs.hpp"
 
 #include <algorithm>

@@ -3,7 +3,6 @@
 #include "actors/wording.hpp"
 #include "runtime/cli/command.hpp"
 #include "runtime/cli/output.hpp"
-#include "runtime/cli/task_queues.hpp"
 #include "runtime/cli/verbs.hpp"
 #include "runtime/cli/workflow_runs.hpp"
 

@@ -2,7 +2,7 @@
 // Follows a stream of server-sent events from node to node.
 #pragma once
 
-#include "runtime/cli/endpoints.hpp"
+#include "runtime/cli/requests/endpoints.hpp"
 
 #include <functional>
 #include <string>

@@ -2,7 +2,7 @@
 // Finds the replicas of a keyspace's shards, and downloads their snapshots.
 #pragma once
 
-#include "runtime/cli/cluster_survey.hpp"
+#include "runtime/cli/doctor/cluster_survey.hpp"
 
 #include <optional>
 

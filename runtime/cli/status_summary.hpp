@@ -3,7 +3,7 @@
 #pragma once
 
 #include "runtime/cli/asking.hpp"
-#include "runtime/cli/keyspace_info.hpp"
+#include "runtime/cli/requests/keyspace_info.hpp"
 
 namespace quorate::cli {
 

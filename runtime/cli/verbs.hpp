@@ -2,16 +2,9 @@
 // What the command line `quorate` can do.
 #pragma once
 
-namespace quorate::cli {
+#include "runtime/cli/requests/exit_code.hpp"
 
-/// Ends of the program.
-enum exit_code : int {
-  done = 0,
-  failed = 1,     ///< refused, or nobody has answered
-  misused = 2,    ///< the command line is wrong
-  not_found = 3,  ///< there is no such key, lease or node
-  unknown = 4,    ///< it may have been executed, or may still be
-};
+namespace quorate::cli {
 
 /// Reads the command line, asks the cluster, prints the answer. \returns an exit_code
 [[nodiscard]] int run(int argc, char** argv);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The subcommands that list, show and control the runs of workflows.
-#include "runtime/cli/cluster_survey.hpp"
+#include "runtime/cli/doctor/cluster_survey.hpp"
 #include "runtime/cli/command.hpp"
-#include "runtime/cli/keyspace_info.hpp"
+#include "runtime/cli/requests/keyspace_info.hpp"
 #include "runtime/cli/output.hpp"
 #include "runtime/cli/verbs.hpp"
 #include "runtime/cli/workflow_runs.hpp"
