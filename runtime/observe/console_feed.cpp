@@ -4,13 +4,16 @@
 #include "actors/members.hpp"
 #include "runtime/observe/hexadecimal.hpp"
 #include "runtime/observe/shard_pages.hpp"
+#include "runtime/shards/map_identity.hpp"
 
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
 #include <array>
 #include <cmath>
+#include <format>
 #include <set>
+#include <utility>
 
 namespace quorate {
 
@@ -128,13 +131,28 @@ void show_audit_entry(console_board& console, const audit_entry& entry) {
   const auto path =
       std::string_view{entry.action}.substr(std::min(entry.action.find(' ') + 1, entry.action.size()));
   // A longer path is for the keyspace's data.
-  const auto is_keyspace = path.starts_with("/keyspaces/") && std::ranges::count(path, '/') == 2;
+  const auto depth = std::ranges::count(path, '/');
+  const auto is_keyspace =
+      path.starts_with("/keyspaces/") && (depth == 2 || (depth == 3 && path.ends_with("/split")));
   if (entry.outcome == "ok" && !entry.action.starts_with("GET") && !path.starts_with("/access/login") &&
       (is_keyspace ||
        std::ranges::any_of(shown, [&](std::string_view begin) { return path.starts_with(begin); })))
     console.happened(console_time(), "admin", {},
                      (entry.principal.empty() ? "an anonymous client" : entry.principal) + ": " +
                          entry.action);
+}
+
+void show_splits(console_board& console, const shard_map& map,
+                 std::map<std::uint64_t, std::uint32_t>& known) {
+  const auto before = std::exchange(known, {});
+  for (const auto& [name, entry] : map.keyspaces()) {
+    const auto id = identity_of(entry.settings);
+    const auto shards = known[id] = entry.settings.shards();
+    if (const auto earlier = before.find(id); earlier != before.end() && earlier->second < shards)
+      console.happened(
+          console_time(), "split", {},
+          std::format("the keyspace {} was split from {} into {} shards", name, earlier->second, shards));
+  }
 }
 
 void show_figures(console_board& console, const std::string& self, const wire::Figures& own,
@@ -175,24 +193,10 @@ void add_transfers(wire::Figures& own, const sync_stats& of_group_0, const shard
   }
 }
 
-trouble_counts trouble_counts::of(const actor_figures& actors, std::uint64_t suspensions) {
-  trouble_counts counts{.suspensions = suspensions};
-  for (const auto& group : actors.groups) {
-    counts.dead_letters += group.dead_letters;
-    for (const auto& workflow : group.workflows) {
-      counts.stopped_runs += workflow.stopped_runs;
-      for (const auto& tasks : workflow.tasks)
-        counts.overdue_tasks += tasks.overdue;
-    }
-  }
-  return counts;
-}
-
 std::string console_state(const console_board& console, std::uint64_t since, const page_facts& facts,
                           const status_board::contents& board, const std::vector<health_check>& health,
                           const wire::Figures& own, const measures_board::sums& measures,
-                          const std::vector<std::pair<std::string, double>>& machine_figures,
-                          const trouble_counts& troubles) {
+                          const std::vector<std::pair<std::string, double>>& machine_figures) {
   const auto milliseconds = [](duration time) {
     return std::chrono::duration<double, std::milli>(time).count();
   };
@@ -225,10 +229,6 @@ std::string console_state(const console_board& console, std::uint64_t since, con
   for (const auto& [name, value] : machine_figures)
     if (name == "kv_keys" || name == "kv_leases" || name == "kv_live_bytes")
       store[name.substr(3)] = value;
-  const nlohmann::ordered_json waiting{{"stopped_runs", troubles.stopped_runs},
-                                       {"overdue_tasks", troubles.overdue_tasks},
-                                       {"dead_letters", troubles.dead_letters},
-                                       {"suspensions", troubles.suspensions}};
   return R"({"now_ms":)" + std::to_string(console_time()) + R"(,"boot":)" + std::to_string(facts.boot.value) +
          R"(,"health":)" +
          nlohmann::ordered_json{{"ok", bad == health.end()},
@@ -236,7 +236,7 @@ std::string console_state(const console_board& console, std::uint64_t since, con
              .dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) +
          R"(,"cluster":)" + cluster_page(facts, board) + R"(,"nodes":)" +
          nodes.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + R"(,"store":)" +
-         store.dump() + R"(,"troubles":)" + waiting.dump() + R"(,"keyspaces":)" +
+         store.dump() + R"(,"keyspaces":)" +
          placement_json(facts.shards).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "," +
          (facts.has_pools ? R"("has_pools":true,)" : "") + console.news(since) + "}";
 }

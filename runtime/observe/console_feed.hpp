@@ -4,7 +4,6 @@
 
 #include "runtime/messages/audit_entry.hpp"
 #include "runtime/messages/health_check.hpp"
-#include "runtime/observe/actor_figures.hpp"
 #include "runtime/observe/cluster_page.hpp"
 #include "runtime/observe/console_board.hpp"
 #include "runtime/observe/measures.hpp"
@@ -18,6 +17,8 @@ namespace quorate {
 void show_event(console_board& console, std::string_view name, node_id about);
 /// Adds a successful administrative change to the timeline, and ignores other entries.
 void show_audit_entry(console_board& console, const audit_entry& entry);
+/// Adds the splits since the last call to the timeline. `known` keeps each keyspace's number of shards, by its ID.
+void show_splits(console_board& console, const shard_map& map, std::map<std::uint64_t, std::uint32_t>& known);
 /// Adds a sample with this node's figures and those that its peers have sent recently.
 void show_figures(console_board& console, const std::string& self, const wire::Figures& own,
                   const status_board::contents& board);
@@ -25,22 +26,11 @@ void show_figures(console_board& console, const std::string& self, const wire::F
 /// Adds the node's replicas that are catching up: at most 8, and snapshots first.
 void add_transfers(wire::Figures& own, const sync_stats& of_group_0, const shard_board::contents& shards);
 
-/// The work in a node's groups that waits for an operator.
-struct trouble_counts {
-  std::uint64_t stopped_runs = 0;
-  std::uint64_t overdue_tasks = 0;
-  std::uint64_t dead_letters = 0;
-  std::uint64_t suspensions = 0;
-
-  [[nodiscard]] static trouble_counts of(const actor_figures& actors, std::uint64_t suspensions);
-};
-
 /// Returns the JSON object that the console polls, with the events after sequence number `since`.
 [[nodiscard]] std::string
 console_state(const console_board& console, std::uint64_t since, const page_facts& facts,
               const status_board::contents& board, const std::vector<health_check>& health,
               const wire::Figures& own, const measures_board::sums& measures,
-              const std::vector<std::pair<std::string, double>>& machine_figures = {},
-              const trouble_counts& troubles = {});
+              const std::vector<std::pair<std::string, double>>& machine_figures = {});
 
 }  // namespace quorate

@@ -37,7 +37,7 @@ bool figures_sampler::add(const counters& now) {
   latest_.set_sync_p99_ms(ms(now.journal_syncs.since(last->syncs).quantile(0.99)));
   latest_.set_processors(rate(now.process.cpu_seconds - last->cpu_seconds));
   latest_.set_memory_bytes(now.process.resident_bytes);
-  latest_.set_certificate_days(-1);
+  latest_.set_certificate_days(no_certificate);
   if (now.certificate_left) {
     const auto left = std::max(*now.certificate_left, std::chrono::seconds{0});
     latest_.set_certificate_days(

@@ -14,6 +14,8 @@ namespace quorate {
 /// Computes figures for the interval between two samples. Not thread-safe.
 class figures_sampler {
 public:
+  figures_sampler() { latest_.set_certificate_days(no_certificate); }
+
   /// Totals since the node started.
   struct counters {
     std::chrono::steady_clock::time_point at;
@@ -32,6 +34,8 @@ public:
   [[nodiscard]] const wire::Figures& latest() const { return latest_; }
 
 private:
+  static constexpr std::int32_t no_certificate = -1;  ///< 0 would mean that it expires today
+
   struct totals {
     std::chrono::steady_clock::time_point at;
     time_counts writes;

@@ -459,11 +459,8 @@ std::string node_monitor::console(std::uint64_t since) const {
   auto shown = facts();
   const auto pools = parts_.host->figures_of_pools();
   shown.has_pools = !pools.routed.empty() || !pools.hosted.empty();
-  const auto actors = figures_of_actors(shown.shards).value_or(actor_figures{});
-  const auto troubles =
-      trouble_counts::of(actors, figures_of_programs(board.replica, shown.shards).suspensions());
   return console_state(*console_, since, shown, board, readiness(board), sampler_.latest(), measures_.get(),
-                       machine, troubles);
+                       machine);
 }
 
 wire::Figures node_monitor::gauges(const status_board::contents& board) {
@@ -509,6 +506,8 @@ void node_monitor::sample(const http_traffic& traffic) {
     parts_.host->tell_figures(sampler_.latest());
     show_figures(*console_, facts_.name, sampler_.latest(), board);
   }
+  if (const auto view = parts_.host->shard_view())
+    show_splits(*console_, *view->map, shard_counts_);
   for (const auto& fault : keyspace_faults_.update(faults_of_keyspaces(), std::chrono::steady_clock::now()))
     log_.write(severity::warning, "node", fault.log_line());
   if (actors_.is_counting_runs())

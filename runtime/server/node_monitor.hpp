@@ -170,6 +170,7 @@ private:
   handler_reports handlers_{*machine_, tracer_, log_};
   figures_sampler sampler_;
   lasting_keyspace_faults keyspace_faults_;
+  std::map<std::uint64_t, std::uint32_t> shard_counts_;  ///< see show_splits
   mutable std::atomic<std::uint64_t> bootstrap_id_ = 0;  ///< set before `cluster_id_`
   mutable std::atomic<std::uint64_t> cluster_id_ = 0;    ///< 0 until `read_bootstrap` finds a cluster
   mutable std::mutex mutex_;                             ///< guards the next five, and reports to `tracer_`

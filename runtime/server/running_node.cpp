@@ -33,6 +33,7 @@
 #include "runtime/server/node_monitor.hpp"
 #include "runtime/server/node_program.hpp"
 #include "runtime/server/node_scrub.hpp"
+#include "runtime/server/node_surveys.hpp"
 #include "runtime/server/peer_addresses.hpp"
 #include "runtime/server/revocation_gate.hpp"
 #include "runtime/server/scale_down.hpp"
@@ -133,6 +134,7 @@ private:
   [[nodiscard]] std::unique_ptr<tls_watch> watch_certificates(const std::shared_ptr<tls_context>& tls);
   void start_access_control(const std::shared_ptr<const state_machine>& machine);
   [[nodiscard]] status create_transport();
+  void create_gateway(const http_options& options);
   void connect_ports();
   void serve_joins();
   [[nodiscard]] status start_servers();
@@ -175,6 +177,7 @@ private:
   std::unique_ptr<node_data> data_;
   std::unique_ptr<node_admin> admin_;
   std::unique_ptr<http_gateway> http_;
+  std::unique_ptr<node_surveys> surveys_;
   std::shared_ptr<join_service> joins_;  ///< null unless the peer port serves joining nodes
   std::unique_ptr<start_watch> start_watch_;
   std::unique_ptr<scale_down> scale_down_;
@@ -240,12 +243,7 @@ status running_node::assembly::start_parts() {
         host_->idle_shard_board(), log_);
   capacity_->connect({[this](const disk_room& room) { return host_->tell_room(room); },
                       [this](const disk_measured& measured) { return host_->tell_measured(measured); }});
-  http_ = std::make_unique<http_gateway>(
-      endpoint(boot_.self.http_host, boot_.self.http_port), options,
-      edge_backend{.data = data_.get(),
-                   .admin = admin_.get(),
-                   .monitor = monitor_.get(),
-                   .console_file = spec.observe.console ? &console_file : nullptr});
+  create_gateway(options);
   connect_ports();
   serve_joins();
   if (auto failed = start_servers())
@@ -311,6 +309,21 @@ void running_node::assembly::start_access_control(const std::shared_ptr<const st
   if (boot_.client_tls != boot_.peer_tls)
     client_certificates_ = watch_certificates(boot_.client_tls);
   modules_.mode->configure_access(*access_);
+}
+
+void running_node::assembly::create_gateway(const http_options& options) {
+  surveys_ = std::make_unique<node_surveys>(access_->control());
+  http_ = std::make_unique<http_gateway>(
+      endpoint(boot_.self.http_host, boot_.self.http_port), options,
+      edge_backend{.data = data_.get(),
+                   .admin = admin_.get(),
+                   .monitor = monitor_.get(),
+                   .console_file = boot_.spec.observe.console ? &console_file : nullptr,
+                   .surveys = surveys_.get()});
+  // A failed handshake becomes a finding.
+  const auto ignore_refusal = [](const std::string&, const std::string&) {};
+  surveys_->connect({*http_, *monitor_, endpoint(boot_.self.host, boot_.self.http_port),
+                     boot_.client_tls ? boot_.client_tls->streams(ignore_refusal) : nullptr});
 }
 
 void running_node::assembly::connect_ports() {
@@ -608,8 +621,11 @@ void running_node::assembly::stop() {
     access_->stop_renewing();
   for (const auto& port : modules_.ports)
     port->stop();
+  if (surveys_)
+    surveys_->stop();
   if (http_)
     http_->stop();
+  surveys_.reset();
   if (network_)
     network_->stop();
   disks_.reset();

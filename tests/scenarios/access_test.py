@@ -124,10 +124,10 @@ EXPECTED = {
     "DELETE /actors/{name}/entities": (ADMINS, "/actors/missing/entities"),
     # workflows_test.py checks the grants.
     **{f"{method} /workflows/{{name}}{rest}": (KNOWN, "/workflows/missing" + rest.format(message="Pay"))
-       for method, rest in [("GET", "/run"), ("GET", "/result"), ("GET", "/runs"), ("POST", ""),
-                            ("POST", "/signals/{message}"), ("POST", "/cancel"), ("GET", "/tasks"),
-                            ("POST", "/tasks"), ("POST", "/claim"), ("GET", "/wait"), ("GET", "/queues"),
-                            ("GET", "/queue")]},
+       for method, rest in [("GET", "/run"), ("GET", "/result"), ("GET", "/runs"), ("GET", "/count"),
+                            ("POST", ""), ("POST", "/signals/{message}"), ("POST", "/cancel"),
+                            ("GET", "/tasks"), ("POST", "/tasks"), ("POST", "/claim"), ("GET", "/wait"),
+                            ("GET", "/queues"), ("GET", "/queue")]},
     "PATCH /workflows/{name}/queue": (ADMINS, "/workflows/missing/queue"),
     **{f"POST /workflows/{{name}}/{action}": (ADMINS, f"/workflows/missing/{action}")
        for action in ("retry", "terminate", "erase")},
@@ -168,7 +168,9 @@ EXPECTED |= dict(in_keyspace(route, *row) for route, row in EXPECTED.items()
                  if "/" + route.split("/")[1] in DATA_ROUTES)
 EXPECTED["GET /actors/status"] = (OBSERVERS,)
 EXPECTED["GET /programs"] = (OBSERVERS,)
-EXPECTED |= {f"POST /programs/{action}": (ADMINS,) for action in ("abort", "force", "resume", "winner")}
+EXPECTED["GET /doctor"] = (OBSERVERS,)
+EXPECTED |= {f"POST /programs/{action}": (ADMINS | {"node"},)
+             for action in ("abort", "force", "resume", "winner")}
 EXPECTED["GET /workflows"] = (KNOWN,)
 EXPECTED["GET /pools"] = (OBSERVERS,)
 EXPECTED["POST /pools/{name}/{message}"] = (KNOWN, "/pools/missing/Render")

@@ -171,3 +171,4 @@ class Doctor(unittest.TestCase):
             [member] = cluster.start()
             self.assertEqual(member.ok("GET", "/cluster").json()["mode"], "etcd")
             self.assertIn(b"etcdctl auth enable", cluster.cli("doctor").stdout)
+            self.assertIn(b"etcdctl auth enable", member.ok("GET", "/doctor").body)

@@ -32,6 +32,7 @@ def readable_targets():
             targets = [target.replace(f"{{{name}}}", value) for target in targets
                        for value in PARAMETERS.get(name, ("1",))]
         yield from targets
+    yield from ("/actors/status?all_nodes", "/programs?all_nodes")
 
 
 class ObserverSecrecy(unittest.TestCase):

@@ -202,9 +202,9 @@ class ResponseTest(unittest.TestCase):
         self.call("PUT", "/cluster/level", {"level": self.call("GET", "/cluster")["level"]})
         self.call("GET", "/snapshot", status=412)
         self.call("GET", "/snapshot?without_keyspaces=true")
-        for target in "/actors", "/pools", "/programs", "/cluster/peers":
+        for target in "/actors", "/pools", "/programs", "/cluster/peers", "/doctor":
             self.call("GET", target)
-        for action in "abort", "force", "resume", "winner?node=n1":
+        for action in "abort", "force", "resume", "winner?node=n1", "winner?node=n1&all_nodes":
             self.call("POST", "/programs/" + action)
 
     def change(self, *request):

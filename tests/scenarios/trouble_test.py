@@ -18,7 +18,7 @@ def series(node: Node) -> dict[str, float]:
 
 
 def troubles(node: Node) -> dict[str, int]:
-    counts = node.ok("GET", "/console/state").json()["troubles"]
+    counts = node.ok("GET", "/doctor").json()["troubles"]
     return {kind: count for kind, count in counts.items() if count}
 
 
@@ -37,10 +37,11 @@ class RunsTest(WorkflowCase):
         self.cli("keyspace", "split", "trips", "--shards=4")
         self.node.wait_until_stable("trips", lambda shards: len(shards) == 4)
         wait_until("scraped shards to sleep", lambda: series(self.node)['shard_awake{keyspace="trips"}'] == 0)
-        self.assertEqual((series(self.node)[STOPPED], troubles(self.node)), (9, {"stopped_runs": 9}))
+        self.assertEqual(series(self.node)[STOPPED], 9)
+        wait_until("the count", lambda: troubles(self.node) == {"stopped_runs": 9})
         self.cli("workflow", "terminate", "trip", "--all", "--status=stopped")
         wait_until("the gauge to fall", lambda: series(self.node)[STOPPED] == 0)
-        self.assertEqual(troubles(self.node), {})
+        wait_until("the count to fall", lambda: troubles(self.node) == {})
 
     def test_a_task_ages_until_a_worker_takes_it(self) -> None:
         self.open()

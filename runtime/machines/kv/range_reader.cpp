@@ -61,8 +61,13 @@ public:
   }
 
 private:
+  [[nodiscard]] bool is_too_long(const entry& e) const {
+    return options_.is_query && asked_.value_bytes_max() > 0 && e.value_bytes() > asked_.value_bytes_max();
+  }
+  [[nodiscard]] bool omits_value(const entry& e) const { return asked_.keys_only() || is_too_long(e); }
+
   [[nodiscard]] std::size_t answer_bytes(std::string_view key, const entry& e) const {
-    return key.size() + (asked_.keys_only() ? 0 : e.value_bytes() + e.content_type.size()) +
+    return key.size() + (omits_value(e) ? 0 : e.value_bytes() + e.content_type.size()) +
            answer_entry_overhead;
   }
 
@@ -86,8 +91,10 @@ private:
   void append(std::string_view key, const entry& e) {
     ++taken_;
     auto& added = *out_.add_entries();
-    added = pair_of(key, e, head_.clock_ms, asked_.keys_only());
-    if (e.referenced_bytes != 0 && !asked_.keys_only())
+    added = pair_of(key, e, head_.clock_ms, omits_value(e));
+    if (is_too_long(e))
+      added.set_omitted_bytes(e.value_bytes());
+    if (e.referenced_bytes != 0 && !omits_value(e))
       values_.add(e, added.mutable_value());
     // A query that proves long starts again on another thread, so its cost should show early.
     if (options_.is_query && taken_ % value_loader::values_per_lookup == 0)

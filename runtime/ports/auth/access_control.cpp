@@ -61,6 +61,21 @@ std::optional<denial> access_control::check_level(const access::Change& change) 
   return std::nullopt;
 }
 
+namespace {
+
+/// "carol " would look like "carol" everywhere. Users and roles that have such a name stay usable.
+std::optional<access_rules::result> refuse_padded_name(const access::Change& change,
+                                                       const access_rules& rules) {
+  const auto& name = change.has_set_user() ? change.set_user().name() : change.set_role().name();
+  const auto exists =
+      change.has_set_user() ? rules.find_user(name) != nullptr : rules.find_role(name) != nullptr;
+  if (exists || (!name.starts_with(' ') && !name.ends_with(' ')))
+    return std::nullopt;
+  return {{errc::invalid_command, "The name of a user or role must not begin or end with a space."}};
+}
+
+}  // namespace
+
 std::optional<access_rules::result> access_control::complete(access::Change& change,
                                                              const principal& by) const {
   const auto current = rules();
@@ -71,6 +86,8 @@ std::optional<access_rules::result> access_control::complete(access::Change& cha
     return {{errc::invalid_command,
              R"(This node's config file asks for access control. To turn it off, first set )"
              R"(cluster.access = "open" on all nodes, and restart them.)"}};
+  if (auto refusal = refuse_padded_name(change, *current))
+    return refusal;
   auto completed = change;
   // Etcd mode keeps etcd's rules.
   completed.set_needs_password(!setup_.takes_certificates && !has_etcd_certificates_);

@@ -13,6 +13,8 @@
 
 namespace quorate {
 
+class survey_backend;
+
 /// A node's three interfaces, which must outlive it. They are null only in `backend_of_keyspace`.
 struct edge_backend {
   data_backend* data = nullptr;
@@ -22,6 +24,7 @@ struct edge_backend {
   bool services = data != nullptr && data->has_services();
   /// Returns a file of the console by its name; "" is its page. Null if the node serves no console.
   std::optional<web_file> (*console_file)(std::string_view name) = nullptr;
+  survey_backend* surveys = nullptr;  ///< null until the node has a cluster
 
   /// Returns a view of the service's local state, which may be stale; null while the node is unhealthy.
   [[nodiscard]] std::shared_ptr<const store_view> state(service_id service) const {

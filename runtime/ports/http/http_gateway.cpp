@@ -2,6 +2,7 @@
 #include "runtime/ports/http/http_gateway.hpp"
 
 #include "runtime/ports/http/http_loop.hpp"
+#include "runtime/ports/http/inner_request.hpp"
 
 namespace quorate {
 
@@ -52,6 +53,13 @@ void http_gateway::answer(std::vector<client_reply> replies) {
 
 void http_gateway::feed(std::vector<feed_part> parts) {
   loop_->feed(std::move(parts));
+}
+
+void http_gateway::get(std::string target, principal who, std::function<void(response_maker)> done) {
+  loop_->later(
+      [loop = loop_.get(), request = inner_request{std::move(target), std::move(who), std::move(done)}] {
+        serve_inner_request(*loop, request);
+      });
 }
 
 std::uint16_t http_gateway::port() const {

@@ -46,6 +46,12 @@ public:
   /// Parts of event streams, from any thread.
   void feed(std::vector<feed_part> parts);
 
+  /// Converts a response, which may take long if it is large.
+  using response_maker = std::function<http_answer()>;
+  /// Serves a GET of a built-in endpoint, which must not be a stream, without a connection and with the rights of `who`.
+  /// From any thread. Calls `done` on the gateway's thread, unless that stops first.
+  void get(std::string target, principal who, std::function<void(response_maker)> done);
+
   /// The port that was bound. \pre started.
   [[nodiscard]] std::uint16_t port() const;
   /// From any thread.

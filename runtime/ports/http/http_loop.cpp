@@ -374,6 +374,10 @@ void http_loop::dispatch(std::shared_ptr<http_connection> from, std::uint64_t sl
     // Trying an ordered write again could let a later one overtake it.
     how.is_unchecked =
         call.ignored_authorization && call.page->right == page_right::content && call.request.line == 0;
+    if (call.run)
+      how.send = [this, run = std::move(call.run)](const client_request& admitted) {
+        run([this, id = admitted.id](const client_reply& reply) { answer({{id, reply.code, reply.body}}); });
+      };
     auto origin = std::make_unique<http_origin>(*this, std::move(from), slot, call);
     channel_.submit(std::move(call.request), std::move(origin), std::move(how));
   }

@@ -54,6 +54,7 @@ public:
   [[nodiscard]] bool draining() const { return channel_.stopping(); }
   [[nodiscard]] const edge_backend& backend() const { return backend_; }
   [[nodiscard]] request_channel& channel() { return channel_; }
+  [[nodiscard]] const guarded_routes& routes() const { return routes_; }
   [[nodiscard]] connection_roster& roster() { return roster_; }
   [[nodiscard]] bool enforces_access() const;
   /// Resumes the connection before the loop waits again, once for all of its responses.
@@ -83,6 +84,10 @@ public:
   [[nodiscard]] parsed_request parse(const std::shared_ptr<http_connection>& from, http_request request,
                                      std::string_view certificate, bool sure);
   void dispatch(std::shared_ptr<http_connection> from, std::uint64_t slot, http_call call);
+  /// Calls `done` in a later turn: with errc::ok once the node's view of the keyspaces includes every change that is
+  /// acknowledged by now, or with the reason why that is unknown. Returns the error instead if it cannot begin.
+  [[nodiscard]] std::optional<errc> update_keyspaces(guarded_routes::update_keyspaces how,
+                                                     std::function<void(errc)> done);
   /// Begins an event stream, or returns the answer where there cannot be one more.
   [[nodiscard]] std::optional<http_answer> open_stream(const std::shared_ptr<http_connection>& from,
                                                        std::uint64_t slot, http_call call);
@@ -144,10 +149,6 @@ private:
 
   /// Passes the call's change of a keyspace to the node. \pre the backend has an `admin`
   void administer(std::shared_ptr<http_connection> from, std::uint64_t slot, http_call call);
-  /// Calls `done` in a later turn: with errc::ok once the node's view of the keyspaces includes every change that is
-  /// acknowledged by now, or with the reason why that is unknown. Returns the error instead if it cannot begin.
-  [[nodiscard]] std::optional<errc> update_keyspaces(guarded_routes::update_keyspaces how,
-                                                     std::function<void(errc)> done);
   void await_shard_map(std::uint64_t version, time_point deadline, std::function<void(errc)> done);
 
   void take_parts(std::vector<feed_part> parts);

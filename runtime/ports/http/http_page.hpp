@@ -35,7 +35,7 @@ enum class page_right : std::uint8_t {
   known,    ///< every user
   observe,  ///< who may see how the cluster is
   admin,    ///< who may change it
-  joining,  ///< the same, and nodes that join
+  joining,  ///< the same, and nodes, which join or pass a request on
   backup,   ///< administrators, and users who may take backups
 };
 
@@ -100,6 +100,8 @@ struct own_request {
   /// Its body has the idempotency key, so the group must not answer a retry with the first result.
   bool has_idempotency_key = false;
   bool calls_handler = false;  ///< of an actor or a pool, so the request can carry a trace
+  /// If set, it is called in place of sending `request`. It calls `done` once, on any thread.
+  std::function<void(std::function<void(const client_reply&)> done)> run = {};
 };
 
 /// Makes the gateway update the node's view of the keyspaces behind a barrier, and call the handler again.

@@ -14,8 +14,8 @@ namespace quorate {
 namespace {
 
 /// These are true when they are given without a value, as in `?verbose`.
-constexpr std::string_view switches[] = {"verbose",    "shards",   "resume", "empty",   "keys_only",
-                                         "count_only", "previous", "wait",   "ordered", "force"};
+constexpr std::string_view switches[] = {"verbose",  "shards", "resume",  "empty", "keys_only", "count_only",
+                                         "previous", "wait",   "ordered", "force", "all_nodes"};
 
 std::string unsupported_parameter(std::string_view name, std::span<const std::string_view> known) {
   auto out = "The parameter " + in_quotes(name) + " is not supported by this endpoint";

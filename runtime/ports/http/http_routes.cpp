@@ -150,6 +150,7 @@ std::variant<http_call, http_answer> call(const http_page& page, const page_requ
     out.follow_up = std::move(own->follow_up);
     out.then = std::move(own->then);
     out.calls_handler = own->calls_handler;
+    out.run = std::move(own->run);
   } else if (auto* slow = std::get_if<slow_page>(&result)) {
     out.slow = std::move(*slow);
   } else if (auto* change = std::get_if<cluster_wish>(&result)) {

@@ -38,6 +38,7 @@ struct http_call {
   std::optional<secret_text> ignored_authorization = {};
   std::shared_ptr<stream_wait> then = {};  ///< see own_request
   bool is_from_allowed_origin = false;     ///< see request_fields
+  decltype(own_request::run) run = {};
 };
 
 /// Whether somebody may have a page: called before the page does anything. The answer where he may not.

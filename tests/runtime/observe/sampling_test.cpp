@@ -30,6 +30,10 @@ TEST_CASE("the sampler reports rates for the last interval only") {
   CHECK(sampler.latest().certificate_days() == -1);
 }
 
+TEST_CASE("the sampler reports no expiring certificate before its first interval") {
+  CHECK(figures_sampler{}.latest().certificate_days() == -1);
+}
+
 TEST_CASE("liveness fails only after the event loop has been silent for too long") {
   status_board::contents board;
   board.founded = true;

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // /access: users, roles and tokens, and what has become of them.
+#include "runtime/access/keyspace_needs.hpp"
 #include "runtime/access/message_grants.hpp"
+#include "runtime/access/roles.hpp"
 #include "runtime/access/rules.hpp"
 #include "runtime/base/secrets/passwords.hpp"
 #include "runtime/encoding/number.hpp"
@@ -206,27 +208,51 @@ ordered_json user_json(const access::Page::NamedUser& one) {
   return out;
 }
 
+ordered_json grant_json(const access::Grant& g) {
+  ordered_json grant;
+  for (const auto verb : stated_verbs(g))
+    grant["verbs"].push_back(verb_names[verb]);
+  if (!g.keyspace().empty())
+    grant["keyspace"] = g.keyspace();
+  if (g.service() > 0)
+    grant["service"] = name_of_service(g.service() - 1);
+  if (g.from().empty() != g.to().empty() || !g.from().empty()) {
+    grant["from"] = g.from();
+    if (!g.to().empty())
+      grant["to"] = g.to();
+  }
+  if (is_message_grant(g))
+    grant["messages"] = std::vector<std::string>(g.messages().begin(), g.messages().end());
+  return grant;
+}
+
+/// A built-in role becomes two grants: for the data outside keyspaces, and for that in them.
+void add_grants_of_role(ordered_json& grants, const std::string& name, const access_rules& rules) {
+  if (const auto* built_in = find_built_in(name)) {
+    access::Grant grant;
+    for (std::uint32_t verb = 0; verb < access_verbs; ++verb)
+      if (built_in->verbs[verb])
+        grant.add_verbs(verb);
+    grants.push_back(grant_json(grant));
+    if (!has_verb(grant, access_verb::read))
+      return;
+    grants.push_back({{"verbs", has_verb(grant, access_verb::write) ? ordered_json::array({"read", "write"})
+                                                                    : ordered_json::array({"read"})},
+                      {"keyspace", any_keyspace}});
+  } else if (const auto* role = rules.find_role(name)) {
+    for (const auto& grant : role->grants())
+      grants.push_back(grant_json(grant));
+  } else if (name == backup_role) {
+    grants.push_back({{"verbs", ordered_json::array({"backup"})}});
+  }
+}
+
 ordered_json role_json(const access::Page::NamedRole& one) {
   ordered_json out;
   out["name"] = one.name();
   out["grants"] = ordered_json::array();
-  for (const auto& g : one.role().grants()) {
-    ordered_json grant;
-    for (const auto verb : stated_verbs(g))
-      grant["verbs"].push_back(verb_names[verb]);
-    if (!g.keyspace().empty())
-      grant["keyspace"] = g.keyspace();
-    if (g.service() > 0)
-      grant["service"] = name_of_service(g.service() - 1);
-    if (g.from().empty() != g.to().empty() || !g.from().empty()) {
-      grant["from"] = g.from();
-      if (!g.to().empty())
-        grant["to"] = g.to();
-    }
-    if (is_message_grant(g))
-      grant["messages"] = std::vector<std::string>(g.messages().begin(), g.messages().end());
-    out["grants"].push_back(std::move(grant));
-  }
+  for (const auto& g : one.role().grants())
+    out["grants"].push_back(grant_json(g));
   if (const auto warning = warning_about(one.name(), one.role()))
     out["warning"] = *warning;
   return out;
@@ -420,9 +446,18 @@ page_result get_me(const page_request& asked, const edge_backend& node) {
     out["certificate_required"] = true;
   if (asked.who.token != 0)
     out["token"] = asked.who.token;
-  if (rules && asked.who.name.starts_with(user_prefix))
+  if (!rules)
+    return answer_with(out);
+  std::vector<std::string> roles;
+  if (asked.who.name.starts_with(user_prefix))
     if (const auto* known = rules->find_user(std::string_view{asked.who.name}.substr(user_prefix.size())))
-      out["roles"] = std::vector<std::string>(known->roles().begin(), known->roles().end());
+      out["roles"] = roles = {known->roles().begin(), known->roles().end()};
+  for (const auto verb : {access_verb::admin, access_verb::observe, access_verb::backup})
+    out["may"][verb_names[static_cast<std::size_t>(verb)]] =
+        !rules->refuse(asked.who, std::array{access_need{verb}});
+  auto& grants = out["grants"] = ordered_json::array();
+  for (const auto& role : rules->judged() ? roles : std::vector{std::string{first_admin}})
+    add_grants_of_role(grants, role, *rules);
   return answer_with(out);
 }
 

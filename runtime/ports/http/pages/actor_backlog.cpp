@@ -13,6 +13,7 @@
 #include "runtime/ports/http/pages/json_body.hpp"
 #include "runtime/ports/http/pages/pages.hpp"
 #include "runtime/ports/http/pages/paging.hpp"
+#include "runtime/ports/http/pages/surveys.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -292,9 +293,11 @@ page_result trim_actor_events(const page_request& asked, const edge_backend& nod
   return repair_request(std::move(repair));
 }
 
-page_result get_actor_status(const page_request&, const edge_backend& node) {
+page_result get_actor_status(const page_request& asked, const edge_backend& node) {
   if (!node.data->has_joined())
     return error_answer(http_error::not_found, "This endpoint is not available on this node.");
+  if (auto survey = survey_if_asked(survey_topic::actors, asked, node))
+    return std::move(*survey);
   auto page = node.monitor->actor_status();
   if (page.empty())
     return error_answer(http_error::not_ready, "This node's disk did not respond in time; try again.");

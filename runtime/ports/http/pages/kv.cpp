@@ -263,6 +263,10 @@ page_result list_keys(const page_request& asked, const edge_backend& node) {
     return bad_parameter(*fault);
   if (auto fault = asked.query.read_flag("count_only", count_only))
     return bad_parameter(*fault);
+  std::uint64_t value_bytes_max = 0;
+  if (auto fault = asked.query.read("value_bytes_max", 1, INT64_MAX, value_bytes_max))
+    return bad_parameter(*fault);
+  range.set_value_bytes_max(value_bytes_max);
   range.set_limit(static_cast<std::int64_t>(limit));
   range.set_keys_only(keys_only);
   range.set_count_only(count_only);

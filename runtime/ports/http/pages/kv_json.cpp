@@ -260,7 +260,9 @@ void append_bytes_field(std::string& out, std::string_view name, std::string_vie
 void append_pair(std::string& out, const msg::KeyValue& kv, bool value) {
   out += '{';
   append_bytes_field(out, "key", kv.key());
-  if (value) {
+  if (kv.omitted_bytes() > 0) {
+    append_number(out += R"(,"size":)", kv.omitted_bytes());
+  } else if (value) {
     out += ',';
     append_bytes_field(out, "value", kv.value());
   }

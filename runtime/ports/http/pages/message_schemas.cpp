@@ -63,6 +63,17 @@ std::string nested_struct_name(std::string name, const std::string& pointer) {
   return name;
 }
 
+/// A long tuple has one schema for all its positions.
+openapi_json tuple_schema(const std::vector<openapi_json>& parts, std::size_t size) {
+  auto schema = array_schema(any_of_schemas(parts));
+  schema["minItems"] = size;
+  schema["maxItems"] = size;
+  // OpenAPI 3.0 cannot give each position a type. The extension has the meaning of the keyword in 3.1.
+  if (std::ranges::adjacent_find(parts, std::not_equal_to{}) != parts.end())
+    schema["x-prefixItems"] = parts;
+  return schema;
+}
+
 const google::protobuf::Descriptor* find_protobuf_type(const std::string& name) {
   return google::protobuf::DescriptorPool::generated_pool()->FindMessageTypeByName(name);
 }
@@ -104,6 +115,31 @@ std::optional<openapi_json> message_schemas::of_stored(const std::string& type_n
   if (schemas.empty())
     return std::nullopt;
   return any_of_schemas(schemas);
+}
+
+openapi_json message_schemas::of_row(const std::string& actor, const detail::stored_collection& stored) {
+  constexpr auto use = schema_use::input;
+  auto row = object_schema(use);
+  add_property(row, "name", enum_schema({stored.name}), true);
+  add_property(row, "version", basic_schema("string"), true);
+  std::vector<openapi_json> parts;
+  for (const auto& part : stored.key)
+    parts.push_back(part.is_string
+                        ? basic_schema("string")
+                        : openapi_json{{"type", "integer"}, {"minimum", part.least}, {"maximum", part.most}});
+  if (stored.is_map)
+    add_property(row, "entry", parts.size() == 1 ? parts.front() : tuple_schema(parts, parts.size()), true);
+  if (stored.prototype != nullptr)
+    add_property(row, "value", protobuf_schema(*stored.prototype->GetDescriptor(), use, components_), false);
+  else if (stored.type != nullptr)
+    add_property(row, "value",
+                 of_part(explore(*stored.type,
+                                 detail::registered_name(stored.type).value_or(actor + "." + stored.name)),
+                         "", use),
+                 false);
+  add_property(row, "value_base64", basic_schema("string", "byte"), false);
+  add_property(row, "erase", basic_schema("boolean"), false);
+  return row;
 }
 
 message_schemas::explored_type& message_schemas::explore(const detail::inspected_type& type,
@@ -165,13 +201,7 @@ openapi_json message_schemas::of_tuple(explored_type& whole, const std::string& 
   std::vector<openapi_json> parts;
   for (const auto& part : whole.shape.parts_of(pointer))
     parts.push_back(of_part(whole, part, use));
-  auto schema = array_schema(any_of_schemas(parts));
-  schema["minItems"] = whole.shape.value_at(pointer).size;
-  schema["maxItems"] = whole.shape.value_at(pointer).size;
-  // OpenAPI 3.0 cannot give each position a type. The extension has the meaning of the keyword in 3.1.
-  if (std::ranges::adjacent_find(parts, std::not_equal_to{}) != parts.end())
-    schema["x-prefixItems"] = parts;
-  return schema;
+  return tuple_schema(parts, whole.shape.value_at(pointer).size);
 }
 
 openapi_json message_schemas::of_map(explored_type& whole, const std::string& pointer, schema_use use) {

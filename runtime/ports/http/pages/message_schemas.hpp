@@ -24,6 +24,8 @@ public:
   /// Returns nothing if the type has no JSON form.
   [[nodiscard]] std::optional<openapi_json> of_stored(const std::string& type_name,
                                                       schema_use use = schema_use::output);
+  /// Of the body that sets a row of this value or map of an entity.
+  [[nodiscard]] openapi_json of_row(const std::string& actor, const detail::stored_collection& stored);
 
 private:
   struct explored_type {

@@ -38,9 +38,9 @@ constexpr std::array<std::string_view, 3> cut_end_parameters{"saved", "timeout_m
 
 constexpr std::array<std::string_view, 5> put_parameters{"ttl_ms", "lease", "timeout_ms", "wait", "ordered"};
 constexpr std::array<std::string_view, 4> get_parameters{"revision", "consistency", "timeout_ms", "wait"};
-constexpr std::array<std::string_view, 11> list_parameters{
-    "prefix",    "from",       "to",          "limit",      "after", "revision",
-    "keys_only", "count_only", "consistency", "timeout_ms", "wait"};
+constexpr std::array<std::string_view, 12> list_parameters{
+    "prefix",          "from",        "to",         "limit", "after", "revision", "keys_only", "count_only",
+    "value_bytes_max", "consistency", "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 4> txn_parameters{"consistency", "timeout_ms", "wait", "ordered"};
 constexpr std::array<std::string_view, 4> changes_parameters{"prefix", "key", "from", "previous"};
 constexpr std::array<std::string_view, 3> lease_parameters{"consistency", "timeout_ms", "wait"};
@@ -110,12 +110,13 @@ constexpr std::array<std::string_view, 3> purge_parameters{"id", "timeout_ms", "
 constexpr std::array<std::string_view, 1> node_purge_parameters{"id"};
 constexpr std::array<std::string_view, 4> type_parameters{"actor", "name", "timeout_ms", "wait"};
 constexpr std::array<std::string_view, 4> move_parameters{"actor", "to", "timeout_ms", "wait"};
-constexpr std::array<std::string_view, 1> winner_parameters{"node"};
+constexpr std::array<std::string_view, 2> winner_parameters{"node", "all_nodes"};
+constexpr std::array<std::string_view, 1> survey_parameters{"all_nodes"};
 
 /// It acts on this node alone, and does not need the log.
 constexpr http_page program_admin_page(std::string_view path, std::span<const std::string_view> parameters,
-                                       handler* handle) {
-  return {{post}, path, at_once, parameters, handle, nullptr, nullptr, nullptr, page_right::admin};
+                                       handler* handle, page_right right = page_right::admin) {
+  return {{post}, path, at_once, parameters, handle, nullptr, nullptr, nullptr, right};
 }
 
 constexpr http_page actor_admin_page(http_method method, std::string_view path,
@@ -149,6 +150,7 @@ constexpr auto table = std::to_array<http_page>({
      nullptr,
      page_right::observe},
     {{get}, "/trace/{name}", at_once, {}, get_trace, nullptr, nullptr, nullptr, page_right::observe},
+    {{get}, "/doctor", read, {}, get_doctor, bytes_answer, nullptr, nullptr, page_right::observe},
     {{get}, "/log_level", at_once, {}, get_log_level, nullptr, nullptr, nullptr, page_right::observe},
     {{put}, "/log_level", at_once, {}, put_log_level, nullptr, nullptr, nullptr, page_right::admin},
     {{get}, "/cluster", at_once, {}, get_cluster, nullptr, nullptr, nullptr, page_right::observe},
@@ -294,13 +296,29 @@ constexpr auto table = std::to_array<http_page>({
     {{get}, "/leases/{name}", read, lease_parameters, get_leases, one_lease_answer},
     {{put}, "/leases/{name}", write, append_parameters, renew_lease, lease_answer},
     {{del}, "/leases/{name}", write, append_parameters, delete_lease, revoked_answer},
-    {{get}, "/programs", at_once, {}, get_programs, nullptr, nullptr, nullptr, page_right::observe},
-    program_admin_page("/programs/abort", {}, abort_slow_calls),
-    program_admin_page("/programs/force", {}, force_results),
-    program_admin_page("/programs/resume", {}, resume_handlers),
-    program_admin_page("/programs/winner", winner_parameters, name_dispute_winner),
+    {{get},
+     "/programs",
+     at_once,
+     survey_parameters,
+     get_programs,
+     nullptr,
+     nullptr,
+     nullptr,
+     page_right::observe},
+    program_admin_page("/programs/abort", survey_parameters, abort_slow_calls, page_right::joining),
+    program_admin_page("/programs/force", survey_parameters, force_results, page_right::joining),
+    program_admin_page("/programs/resume", survey_parameters, resume_handlers, page_right::joining),
+    program_admin_page("/programs/winner", winner_parameters, name_dispute_winner, page_right::joining),
     {{get}, "/actors", at_once, {}, get_actors, nullptr, nullptr, nullptr, page_right::known},
-    {{get}, "/actors/status", at_once, {}, get_actor_status, nullptr, nullptr, nullptr, page_right::observe},
+    {{get},
+     "/actors/status",
+     at_once,
+     survey_parameters,
+     get_actor_status,
+     nullptr,
+     nullptr,
+     nullptr,
+     page_right::observe},
     actor_admin_page(get, "/actors/backlog", lease_parameters, get_actor_backlog),
     actor_admin_page(get, "/actors/timers", effect_list_parameters, get_actor_timers),
     actor_admin_page(del, "/actors/timers", timer_parameters, delete_actor_timer),

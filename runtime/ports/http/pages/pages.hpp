@@ -71,6 +71,7 @@ handler get_metrics;
 handler get_console_file;
 handler get_console_state;
 handler get_trace;
+handler get_doctor;
 handler get_log_level;
 handler put_log_level;
 handler get_cluster;

@@ -84,6 +84,9 @@ public:
     }
     for (const auto* pool : pools)
       add_pool(*pool);
+    // Last, so that a type keeps the name that it has as a message or an event.
+    for (const auto& actor : actors)
+      add_entity_rows(actor);
     components_.move_to(document_);
   }
 
@@ -102,6 +105,19 @@ private:
                     .dropped_parameters = {"key", "wait_for", "any_cause",
                                            handler.is_query ? "ordered" : "consistency"},
                     .is_remembered = !handler.is_query});
+  }
+
+  void add_entity_rows(const replicated_actor& actor) {
+    openapi_json rows;
+    for (const auto& stored : actor.stored)
+      if (!stored.is_own)
+        rows["oneOf"].push_back(schemas_.of_row(actor.name, stored));
+    if (!rows.is_null())
+      add(actor, {.route = "/actors/{name}/entity",
+                  .method = "put",
+                  .summary = "Set or erase one row of an entity of " + actor.name + ".",
+                  .request = std::move(rows),
+                  .is_remembered = true});
   }
 
   void add_pool(const pool_interface& pool) {
