@@ -4,9 +4,9 @@
 import {html} from "./preact-htm.js";
 import {pauseDialog} from "./backlog_dialogs.js";
 import {lateAfterMs, sumOf} from "./cluster_actors.js";
-import {Quiet, Table, Whole} from "./controls.js";
-import {openDialog} from "./dialogs.js";
+import {Table, Whole} from "./controls.js";
 import {duration, millis, number} from "./format.js";
+import {Opener} from "./opener.js";
 import {linkTo} from "./place.js";
 import {may} from "./rights.js";
 
@@ -47,8 +47,8 @@ function pauseButton(keyspace, groups, view) {
   const paused = groups.filter(group => group.paused).map(group => group.shard);
   const all = [...(view.keyspaces.find(one => one.name === keyspace)?.shards?.keys() ?? [0])];
   const verb = paused.length > 0 ? "Resume" : "Pause";
-  const act = () => openDialog(pauseDialog(verb, keyspace, paused.length > 0 ? paused : all));
-  return html`<${Quiet} label="${verb} ${keyspace || "group 0"}" act=${act}>${verb}…<//>`;
+  const dialog = () => pauseDialog(verb, keyspace, paused.length > 0 ? paused : all);
+  return html`<${Opener} quiet text=${verb} label="${verb} ${keyspace || "group 0"}" dialog=${dialog} />`;
 }
 
 /** @type {(keyspace: string, groups: Group[], view: View) => unknown} */
@@ -56,7 +56,10 @@ function backlogRow(keyspace, groups, view) {
   /** @type {(field: "timers" | "messages" | "events" | "dead_letters", list?: string) => unknown} */
   function countCell(field, list) {
     const count = sumOf(groups, group => group[field]);
-    const text = list && count > 0 && may("admin") ? html`<a href=${linkTo("actors", {list, keyspace})}>${number(count)}</a>` : number(count);
+    const text =
+      list && count > 0 && may("admin")
+        ? html`<a href=${linkTo("actors", {list, keyspace})}>${number(count)}</a>`
+        : number(count);
     return html`<td class=${field === "dead_letters" && count > 0 ? "warn" : ""}>${text}</td>`;
   }
   const messages = groups.flatMap(group => group.oldest_messages).some(one => !one.local) ? "outbox" : "inbox";
@@ -75,13 +78,24 @@ function backlogRow(keyspace, groups, view) {
 export function ActorTables({first, last, view}) {
   const keyspaces = [...Map.groupBy(last.groups, group => group.keyspace)].sort(([a], [b]) => (a < b ? -1 : 1));
   const load = ["#Commands/s", "#Queries/s", "#Handler, µs", "#Timers late, ms", "#Rejections", "#Exceptions"];
-  const backlog = ["#Timers", "#Messages", "#Events", "#Dead letters", "#Timer overdue", "#Time ahead", ...(may("admin") ? ["#Change"] : [])];
+  const backlog = [
+    "#Timers",
+    "#Messages",
+    "#Events",
+    "#Dead letters",
+    "#Timer overdue",
+    "#Time ahead",
+    ...(may("admin") ? ["#Change"] : []),
+  ];
   return html`<section>
       <h2>Load <small>on this node; the last two columns cover the cluster</small></h2>
       ${last.keyspace_faults?.map(
-        ({keyspace, message, remedy}) => html`<p key=${keyspace} class="warn" data-keyspace-fault=${keyspace}>Warning: ${message}. ${remedy}</p>`,
+        ({keyspace, message, remedy}) =>
+          html`<p key=${keyspace} class="warn" data-keyspace-fault=${keyspace}>Warning: ${message}. ${remedy}</p>`,
       )}
-      <${Table} head=${["Actor", ...load, "#Oldest message", "#Consumer lag"]} none="">${last.actors.map(actor => actorRow(actor, first, last))}<//>
+      <${Table} head=${["Actor", ...load, "#Oldest message", "#Consumer lag"]} none="">
+        ${last.actors.map(actor => actorRow(actor, first, last))}
+      <//>
     </section>
     <section>
       <h2>Backlog <small>of the whole cluster</small></h2>
@@ -109,7 +123,9 @@ export const ConsumerLags = ({groups}) => html`<section>
   <${Table} head=${["Consumer", "Actor", "#Lag"]} none="None.">
     ${consumersIn(groups).map(
       one => html`<tr data-consumer>
-        <th scope="row" class="left wraps"><${Whole} text=${one.name} />${one.blocks_publishing && html` <span class="warn">blocks publishing</span>`}</th>
+        <th scope="row" class="left wraps">
+          <${Whole} text=${one.name} />${one.blocks_publishing && html` <span class="warn">blocks publishing</span>`}
+        </th>
         <td class="left">${one.actor} <small>${one.keyspace}</small></td>
         ${delayCell(one.lag_ms)}
       </tr>`,

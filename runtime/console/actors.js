@@ -25,20 +25,24 @@ import {mayAt, targetsOf, targetText} from "./targets.js";
 const samplesKept = 5;
 
 /** @param {Actor} actor */
-const actorRow = actor => html`<tr key=${targetText(actor)}>
-  <th scope="row" class="left">
-    ${mayAt("read", actor, {message: null}) ? html`<a href=${linkTo("entities", {actor: actor.name, keyspace: actor.keyspace})}>${targetText(actor)}</a>` : targetText(actor)}
-  </th>
-  <td class="left wraps">${actor.messages.map(({name}) => name).join(", ")}</td>
-  <td class="act"><${SendButton} actor=${actor} /></td>
-</tr>`;
+function actorRow(actor) {
+  const [text, entities] = [targetText(actor), linkTo("entities", {actor: actor.name, keyspace: actor.keyspace})];
+  return html`<tr key=${text}>
+    <th scope="row" class="left">${mayAt("read", actor, {message: null}) ? html`<a href=${entities}>${text}</a>` : text}</th>
+    <td class="left wraps">${actor.messages.map(({name}) => name).join(", ")}</td>
+    <td class="act"><${SendButton} actor=${actor} /></td>
+  </tr>`;
+}
 
 /** @param {{targets: Actor[], status?: Status, view: View}} props */
 function Overview({targets, status, view}) {
   const samples = useRef([]);
-  if (status && status.actors !== samples.current.at(-1)?.actors) samples.current = [...samples.current, {...status, at: performance.now()}].slice(-samplesKept);
+  if (status && status.actors !== samples.current.at(-1)?.actors)
+    samples.current = [...samples.current, {...status, at: performance.now()}].slice(-samplesKept);
   return html`<section id="actors">
-      <${Table} head=${["Actor", "Messages", "#Send"]} none="There is no actor that you may use. Workflows have their own tab.">${targets.map(actorRow)}<//>
+      <${Table} head=${["Actor", "Messages", "#Send"]} none="There is no actor that you may use. Workflows have their own tab.">
+        ${targets.map(actorRow)}
+      <//>
     </section>
     ${status && html`<${ActorTables} first=${samples.current[0]} last=${samples.current.at(-1)} view=${view} />`}`;
 }
@@ -55,7 +59,8 @@ function Lists({status, programs}) {
   const offered = lists.filter(([list]) => may("admin") || !["timers", "inbox", "outbox"].includes(list));
   return html`<nav class="chips" id="lists" aria-label="Lists">
     ${offered.map(
-      ([list, title]) => html`<a href=${linkTo("actors", {list})} data-list=${list} aria-current=${list === (place().list ?? "") ? "true" : undefined}>
+      ([list, title]) => html`<a href=${linkTo("actors", {list})} data-list=${list}
+        aria-current=${list === (place().list ?? "") ? "true" : undefined}>
         ${title}${Boolean(counts[list]) && html` <b class="warn">${number(counts[list])}${list === "consumers" && " late"}</b>`}
       </a>`,
     )}
@@ -76,12 +81,15 @@ export function Actors({actors, workflows = [], view}) {
   const {list = ""} = place();
   const keyspaces = [...new Set(status?.groups.map(group => group.keyspace))].sort();
   const isBacklog = Object.hasOwn(backlogTitles, list);
+  const backlog = may("admin")
+    ? status &&
+      html`<${Backlog} table=${list} keyspaces=${keyspaces} actors=${actors.map(({name}) => name)} now=${view.now} />`
+    : html`<section><p class="dim">Only administrators can list and repair what waits in the groups.</p></section>`;
   return html`<div>
       <${Lists} status=${status} programs=${programs} />
       <${SilentNodes} nodes=${list === "faults" ? [] : status?.silent_nodes} /><${Failed} text=${failed ?? programsFailed} />
     </div>
     ${list === "faults" ? faults : !isBacklog && html`<${Overview} ...${{targets, status, view}} />`}
     ${list === "consumers" && status && html`<${ConsumerLags} groups=${status.groups} />`}
-    ${isBacklog && may("admin") && status && html`<${Backlog} table=${list} keyspaces=${keyspaces} actors=${actors.map(({name}) => name)} now=${view.now} />`}
-    ${isBacklog && !may("admin") && html`<section><p class="dim">Only administrators can list and repair what waits in the groups.</p></section>`}`;
+    ${isBacklog && backlog}`;
 }

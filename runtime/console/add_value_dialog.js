@@ -10,7 +10,7 @@ import {Refused} from "./node.js";
 import {go} from "./place.js";
 import {collectionsOf} from "./program_types.js";
 import {Choice, jsonIn, TypedForm, useDescription} from "./schema_form.js";
-import {keyFromUrl, keyInUrl, targetText} from "./targets.js";
+import {isShown, keyFromUrl, keyInUrl, targetText} from "./targets.js";
 
 /** @param {import("./program_types.js").Collection} [collection] */
 function rowFields(collection) {
@@ -26,8 +26,13 @@ function NewRow({actor}) {
   const description = useDescription();
   if (description === undefined) return html`<p class="dim">Loading the fields…</p>`;
   const collections = description ? collectionsOf(description, actor) : [];
-  const options = [...collections.map(({name, entry}, at) => [`${at}`, entry ? `the map ${name}` : `the value ${name}`]), ["bytes", "another value, as bytes"]];
-  return html`<${Choice} name="collection" label="Add to" options=${options}>${(/** @type {string} */ at) => rowFields(collections[Number(at)])}<//>`;
+  const options = [
+    ...collections.map(({name, entry}, at) => [`${at}`, entry ? `the map ${name}` : `the value ${name}`]),
+    ["bytes", "another value, as bytes"],
+  ];
+  return html`<${Choice} name="collection" label="Add to" options=${options}>
+    ${(/** @type {string} */ at) => rowFields(collections[Number(at)])}
+  <//>`;
 }
 
 /** @type {(actor: import("./targets.js").Target, keyText?: string) => import("./dialogs.js").Dialog} */
@@ -40,11 +45,15 @@ export const addValueDialog = (actor, keyText) => ({
   async run(form, request) {
     const key = keyFromUrl(`${form.get("key")}`);
     const value = form.has("format") ? {bytes: valueIn(form)} : {json: jsonIn(form, "value")};
-    const row = {name: `${form.get("name")}`, entry: form.has("entry") ? jsonIn(form, "entry") : undefined, version: "none"};
+    const row = {
+      name: `${form.get("name")}`,
+      entry: form.has("entry") ? jsonIn(form, "entry") : undefined,
+      version: "none",
+    };
     await writeRow(request, {actor, key, from: ""}, row, value).catch(error =>
       Promise.reject(error instanceof Refused && error.status === 412 ? new Error(existsText) : error),
     );
-    if (!request.stopped) go({key: keyInUrl(key), rows_from: ""});
+    if (!request.stopped && isShown("actor", actor)) go({key: keyInUrl(key), rows_from: ""});
     return "The value was added.";
   },
 });

@@ -32,7 +32,9 @@ export const repairs = {
   ],
   timers: [discard("timers", "timer", "A discarded timer never runs.")],
   inbox: [discard("inbox", "message", "A discarded message never runs.")],
-  outbox: [discard("outbox", "message", "A discarded message is not sent, but one that is on its way may still take effect.")],
+  outbox: [
+    discard("outbox", "message", "A discarded message is not sent, but one that is on its way may still take effect."),
+  ],
 };
 
 /** @param {Item} item */
@@ -42,7 +44,8 @@ export const hasKey = item => item.key !== undefined || item.key_base64 !== unde
 export const groupText = ({keyspace, shard}) => (keyspace ? `${keyspace}, shard ${shard}` : "(group 0)");
 
 /** @param {Item} item */
-export const itemText = item => `${item.message} for ${hasKey(item) ? `${keyInUrl(bytesOf(item, "key"))} of ` : ""}${item.actor}`;
+export const itemText = item =>
+  `${item.message} for ${hasKey(item) ? `${keyInUrl(bytesOf(item, "key"))} of ` : ""}${item.actor}`;
 
 /** @type {(repair: Repair, item: Item) => string} */
 function repairPath({route}, item) {
@@ -53,7 +56,8 @@ function repairPath({route}, item) {
 }
 
 /** @type {(repair: Repair, item: Item, request: import("./request.js").Request) => Promise<boolean>} */
-const applyRepair = async (repair, item, request) => (await request.write(repairPath(repair, item), {method: repair.method})).count > 0;
+const applyRepair = async (repair, item, request) =>
+  (await request.write(repairPath(repair, item), {method: repair.method})).count > 0;
 
 /** @type {(repair: Repair, item: Item) => Dialog} */
 export const repairDialog = (repair, item) => ({
@@ -63,7 +67,9 @@ export const repairDialog = (repair, item) => ({
   danger: repair.method === "DELETE",
   children: html`<p>${repair.effect}</p>`,
   run: async (_, request) =>
-    (await applyRepair(repair, item, request)) ? `The ${repair.noun} was ${repair.done}.` : `Nothing was done: the ${repair.noun} is no longer there.`,
+    (await applyRepair(repair, item, request))
+      ? `The ${repair.noun} was ${repair.done}.`
+      : `Nothing was done: the ${repair.noun} is no longer there.`,
 });
 
 /** @type {(repair: Repair, listing: import("./backlog_store.js").Listing) => Dialog} */
@@ -82,7 +88,8 @@ export const repairAllDialog = (repair, listing) =>
 export const consumerText = cursor => `${keyText(bytesOf(cursor, "consumer"))} of ${cursor.actor}`;
 
 /** @param {Item} cursor */
-const consumerQuery = cursor => `actor=${encodeURIComponent(cursor.actor)}&consumer=${percentEncoded(bytesOf(cursor, "consumer"))}`;
+const consumerQuery = cursor =>
+  `actor=${encodeURIComponent(cursor.actor)}&consumer=${percentEncoded(bytesOf(cursor, "consumer"))}`;
 
 /** @type {(cursor: Item) => Dialog} */
 export const skipDialog = cursor => ({
@@ -91,7 +98,9 @@ export const skipDialog = cursor => ({
   danger: true,
   children: html`<p>This is the oldest event that waits for the consumer. It will never handle it.</p>`,
   async run(_, request) {
-    const {count} = await request.write(`${groupPath(cursor.group, "skip")}${consumerQuery(cursor)}&position=${cursor.waiting_position}`);
+    const {count} = await request.write(
+      `${groupPath(cursor.group, "skip")}${consumerQuery(cursor)}&position=${cursor.waiting_position}`,
+    );
     return count > 0 ? "The event was skipped." : "Nothing was done: the event no longer waits.";
   },
 });
@@ -103,12 +112,18 @@ export const deleteConsumerDialog = cursor =>
     button: "Delete",
     danger: true,
     async *find(read) {
-      for await (const other of wholeBacklog(read, {table: "consumers", keyspaces: [cursor.group.keyspace], actor: cursor.actor}))
+      for await (const other of wholeBacklog(read, {
+        table: "consumers",
+        keyspaces: [cursor.group.keyspace],
+        actor: cursor.actor,
+      }))
         if (consumerQuery(other) === consumerQuery(cursor)) yield other.group;
     },
-    effect: count => `This deletes its cursors in ${plural(count, "group")}. Stop its workers first, or they begin again at the oldest event.`,
+    effect: count =>
+      `This deletes its cursors in ${plural(count, "group")}. Stop its workers first, or they begin again at the oldest event.`,
     describe: changed => `${plural(changed, "cursor was", "cursors were")} deleted.`,
-    change: async (group, request) => (await request.write(groupPath(group, "consumers") + consumerQuery(cursor), {method: "DELETE"})).count > 0,
+    change: async (group, request) =>
+      (await request.write(groupPath(group, "consumers") + consumerQuery(cursor), {method: "DELETE"})).count > 0,
   });
 
 const switches = {

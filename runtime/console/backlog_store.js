@@ -21,7 +21,8 @@ const parse = text => parseExcept(text, ["id", "body", "waiting_position"]);
  * Returns the path of a request to one group, which ends with "?" or "&".
  * @type {(group: Group, route: string) => string}
  */
-export const groupPath = ({keyspace, shard}, route) => `${keyspacePath(keyspace)}/actors/${route}?${keyspace && `shard=${shard}&`}`;
+export const groupPath = ({keyspace, shard}, route) =>
+  `${keyspacePath(keyspace)}/actors/${route}?${keyspace && `shard=${shard}&`}`;
 
 /**
  * Yields the pages that are not empty, each with the cursor at which it begins.

@@ -5,10 +5,10 @@ import {html} from "./preact-htm.js";
 import {addValueDialog} from "./add_value_dialog.js";
 import {bytesOf, keyText, parseKey, percentEncoded} from "./bytes.js";
 import {Failed, Table, Whole} from "./controls.js";
-import {openDialog} from "./dialogs.js";
 import {Entity} from "./entity.js";
 import {usePolled} from "./loading.js";
 import {SendButton} from "./message_dialog.js";
+import {Opener} from "./opener.js";
 import {Filter, linkWith, Pager, place} from "./place.js";
 import {may} from "./rights.js";
 import {actorPath, grantedKeys, keyFromUrl, keyInUrl, mayAt, TargetSelect, targetsOf, useTarget} from "./targets.js";
@@ -25,9 +25,12 @@ const keysPerPage = 25;
 function listablePrefixes(actor, wanted) {
   const ranges = grantedKeys("read", actor, null);
   /** @param {Bytes} prefix */
-  const isListable = prefix => ranges.some(({from, to}) => from <= prefix && (!to || (prefix < to && !to.startsWith(prefix))));
+  const isListable = prefix =>
+    ranges.some(({from, to}) => from <= prefix && (!to || (prefix < to && !to.startsWith(prefix))));
   if (isListable(wanted)) return [wanted];
-  return [...new Set(ranges.map(({from}) => from))].filter(prefix => prefix.startsWith(wanted) && isListable(prefix)).sort();
+  return [...new Set(ranges.map(({from}) => from))]
+    .filter(prefix => prefix.startsWith(wanted) && isListable(prefix))
+    .sort();
 }
 
 /** @param {{actor: Actor}} props */
@@ -46,7 +49,9 @@ function KeyList({actor}) {
       <th scope="row" class="left">${may("admin") ? html`<a href=${linkWith({key, rows_from: ""})}>${text}</a>` : text}</th>
     </tr>`;
   }
-  const links = prefixes.map(one => html` <a href=${linkWith({prefix: keyText(one), from: ""})}><${Whole} text=${keyText(one)} /></a>`);
+  const links = prefixes.map(
+    one => html` <a href=${linkWith({prefix: keyText(one), from: ""})}><${Whole} text=${keyText(one)} /></a>`,
+  );
   return html`<section id="entities" aria-busy=${!data && !failed}>
     ${prefixes.length === 0 && html`<p class="dim">You may not list these keys.</p>`}
     ${prefixes.length > 0 && prefixes[0] !== parseKey(typed) && html`<p class="dim">You may list the keys that begin with:${links}</p>`}
@@ -56,7 +61,10 @@ function KeyList({actor}) {
   </section>`;
 }
 
-/** @param {{actors: (Omit<Actor, "keyspace"> & {keyspace?: string})[], workflows?: {name: string}[], view: import("./targets.js").View}} props */
+/**
+ * @param {{actors: (Omit<Actor, "keyspace"> & {keyspace?: string})[], workflows?: {name: string}[],
+ *          view: import("./targets.js").View}} props
+ */
 export function Entities({actors, workflows = [], view}) {
   const targets = targetsOf(actors, view).filter(one => mayAt("read", one, {message: null}));
   const actor = useTarget("actor", targets, targets[0]);
@@ -69,7 +77,7 @@ export function Entities({actors, workflows = [], view}) {
         <${TargetSelect} field="actor" label="Actor" targets=${targets} now=${actor} />
         <${Filter} name="prefix" label="Key begins with" />
         ${actor && !isWorkflow && html`<${SendButton} actor=${actor} />`}
-        ${actor && !isWorkflow && may("admin") && html`<button onClick=${() => openDialog(addValueDialog(actor, key))}>Add a value…</button>`}
+        ${actor && !isWorkflow && may("admin") && html`<${Opener} text="Add a value" dialog=${() => addValueDialog(actor, key)} />`}
       </div>
       ${name !== undefined && !actor && html`<${Failed} text="There is no actor “${name}” whose entities you may list." />`}
     </section>

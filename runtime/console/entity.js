@@ -2,13 +2,13 @@
 // Shows an administrator one entity's values, maps and timers.
 // @ts-expect-error The build fetches this module.
 import {html} from "./preact-htm.js";
-import {Failed, Folded, Quiet, Table, Whole} from "./controls.js";
-import {openDialog} from "./dialogs.js";
+import {Failed, Folded, Table, Whole} from "./controls.js";
 import {correctDialog, erasedRows, eraseDialog, restoreDialog, rowLabel} from "./entity_dialogs.js";
 import {entityPath, readEntity, rowId, rowName, storedText, timerName} from "./entity_store.js";
 import {clock} from "./format.js";
 import {pollMs, useLoaded} from "./loading.js";
 import {SendButton} from "./message_dialog.js";
+import {Opener} from "./opener.js";
 import {linkTo, Pager, place, useRevealed} from "./place.js";
 import {keyInUrl} from "./targets.js";
 
@@ -40,7 +40,7 @@ export function Entity({actor, entityKey: key, isWorkflow}) {
   const panel = useRevealed(key, Boolean(page));
   /** @type {(verb: string, dialog: typeof restoreDialog, row: Row) => unknown} */
   const opener = (verb, dialog, row) =>
-    html`<${Quiet} label="${verb} ${rowLabel(row)}" act=${() => openDialog(dialog(target, row))}>${verb}…<//>`;
+    html`<${Opener} quiet text=${verb} label="${verb} ${rowLabel(row)}" dialog=${() => dialog(target, row)} />`;
   /** @type {(row: Row, version: string, actions: unknown) => unknown} */
   const line = (row, version, actions) => html`<tr key="${rowId(row)} ${version === "erased"}">
     <th scope="row" class="left wraps">${rowName(row)}</th>
@@ -51,7 +51,9 @@ export function Entity({actor, entityKey: key, isWorkflow}) {
   const stored = page?.rows ?? [];
   const gone = erasedRows(target).filter(row => !stored.some(other => rowId(other) === rowId(row)));
   const rows = [
-    ...stored.map(row => line(row, row.version, !isWorkflow && [opener("Correct", correctDialog, row), opener("Erase", eraseDialog, row)])),
+    ...stored.map(row =>
+      line(row, row.version, !isWorkflow && [opener("Correct", correctDialog, row), opener("Erase", eraseDialog, row)]),
+    ),
     ...gone.map(row => line(row, "erased", opener("Restore", restoreDialog, row))),
   ];
   const head = ["Value or map", "Entry", "Value", "Version", "#Change"];

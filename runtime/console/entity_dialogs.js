@@ -19,7 +19,8 @@ import {keyInUrl} from "./targets.js";
  */
 
 export const noHandler = "No handler runs, so indexes, timers and fences stay as they are.";
-export const existsText = "Nothing was changed: the entity already has this value or entry. Correct it in the entity's list.";
+export const existsText =
+  "Nothing was changed: the entity already has this value or entry. Correct it in the entity's list.";
 
 /** @param {Row} row */
 export const rowLabel = row => `${rowName(row)} ${storedText(row.entry, row.entry_base64)}`.trim();
@@ -57,7 +58,9 @@ const conflictWarning = (outcome, current) =>
 function jsonFields({actor}, row, json) {
   /** @type {import("./program_types.js").Lookup} */
   const lookup = description =>
-    collectionsOf(description, actor.name).find(({name, entry}) => name === row.name && !entry === (row.entry_base64 === undefined))?.value;
+    collectionsOf(description, actor.name).find(
+      ({name, entry}) => name === row.name && !entry === (row.entry_base64 === undefined),
+    )?.value;
   return html`<${SchemaForm} name="value" label="Value" lookup=${lookup} initial=${json} />
     ${row.value_base64 !== undefined && html`<small>Stored fields that this node's program does not know are lost.</small>`}`;
 }
@@ -104,7 +107,8 @@ export const eraseDialog = (place, seen, isConflict = false) => ({
     <p>This erases one row. You can restore it until you reload this page. ${noHandler}</p>`,
   async run(_, request) {
     const current = await changeUnlessChanged(request, place, seen, null);
-    if (current?.version === "none") throw new Error("Nothing was done: the row was erased or changed after you opened it.");
+    if (current?.version === "none")
+      throw new Error("Nothing was done: the row was erased or changed after you opened it.");
     if (current) return eraseDialog(place, current, true);
     erased.set(entityPath(place), [...otherErasedRows(place, seen), seen]);
     return "The row was erased.";

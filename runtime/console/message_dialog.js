@@ -3,9 +3,9 @@
 // @ts-expect-error The build fetches this module.
 import {html} from "./preact-htm.js";
 import {decode, percentEncoded} from "./bytes.js";
-import {openDialog} from "./dialogs.js";
 import {indented} from "./exact_json.js";
 import {ask, Refused} from "./node.js";
+import {Opener} from "./opener.js";
 import {bodyOf} from "./program_types.js";
 import {Choice, jsonIn, SchemaForm} from "./schema_form.js";
 import {actorPath, keyInUrl, mayAt, targetText} from "./targets.js";
@@ -25,7 +25,8 @@ const poolTimeoutMs = 35_000;
 const asText = text => text;
 
 /** @param {unknown} error */
-const rethrow = error => Promise.reject(error instanceof Refused && error.status === 412 ? new Error(`Rejected: ${error.message}`) : error);
+const rethrow = error =>
+  Promise.reject(error instanceof Refused && error.status === 412 ? new Error(`Rejected: ${error.message}`) : error);
 
 /** @param {string} json */
 const responseText = json => html`<pre tabindex="0" aria-label="Response" role="region">${indented(json)}</pre>`;
@@ -39,7 +40,10 @@ const chosenIn = (messages, form) => messages.find(({name}) => name === form.get
 
 /** @type {(actor: Actor, key?: Bytes) => Message[]} */
 const messagesOf = (actor, key) =>
-  actor.messages.filter(({name, kind, json, enabled}) => json && enabled && mayAt(kind === "query" ? "read" : "write", actor, {key, message: name}));
+  actor.messages.filter(
+    ({name, kind, json, enabled}) =>
+      json && enabled && mayAt(kind === "query" ? "read" : "write", actor, {key, message: name}),
+  );
 
 /**
  * Guesses that the first field is the key. The node refuses the message if its key is another.
@@ -59,17 +63,19 @@ function messageDialog(actor, key, last) {
   const messages = messagesOf(actor, key);
   const options = messages.map(({name, kind}) => [name, `${name} (${kind})`]);
   /** @param {string} type */
-  const fields = type => html`<${SchemaForm} name="message" label="Message" lookup=${bodyOf(`/actors/${actor.name}/${type}`)}
+  const fields =
+    type => html`<${SchemaForm} name="message" label="Message" lookup=${bodyOf(`/actors/${actor.name}/${type}`)}
     initial=${type === last?.type ? last.body : undefined} suggest=${key === undefined ? undefined : keyFieldOf.bind(null, key)} />`;
   return {
     title: `Send a message to ${key === undefined ? "" : `${keyInUrl(key)} of `}${targetText(actor)}`,
     button: "Send",
-    children: html`<${Choice} name="type" label="Type" options=${options} initial=${last?.type}>${fields}<//>
-      ${last && html`<div><b>The last response to ${last.type}</b>${responseText(last.response)}</div>`}`,
+    children: html`${last && html`<div><b>The last response to ${last.type}</b>${responseText(last.response)}</div>`}
+      <${Choice} name="type" label="Type" options=${options} initial=${last?.type}>${fields}<//>`,
     async run(form, request) {
       const [message, body] = [chosenIn(messages, form), jsonIn(form, "message")];
       const path = `${actorPath(actor)}/${encodeURIComponent(message.name)}${key === undefined ? "" : `?key=${percentEncoded(key)}`}`;
-      if (message.kind !== "query") return outcomeOf(message, await request.write(path, {body, parse: asText}).catch(rethrow));
+      if (message.kind !== "query")
+        return outcomeOf(message, await request.write(path, {body, parse: asText}).catch(rethrow));
       const response = await ask(path, {method: "POST", body, parse: asText}).catch(rethrow);
       return messageDialog(actor, key, {type: message.name, body, response});
     },
@@ -79,15 +85,15 @@ function messageDialog(actor, key, last) {
 /** @param {{actor: Actor, entityKey?: Bytes}} props */
 export const SendButton = ({actor, entityKey: key}) =>
   messagesOf(actor, key).length > 0 &&
-  html`<button aria-label="Send a message to ${key === undefined ? targetText(actor) : "this entity"}" onClick=${() => openDialog(messageDialog(actor, key))}>
-    Send a message…
-  </button>`;
+  html`<${Opener} text="Send a message" label="Send a message to ${key === undefined ? targetText(actor) : "this entity"}"
+    dialog=${() => messageDialog(actor, key)} />`;
 
 /** @type {(pool: string, messages: Message[]) => Dialog} */
 function callDialog(pool, messages) {
+  const idempotent = messages.filter(one => one.idempotent).map(({name}) => name);
   /** @param {string} type */
   const fields = type => html`<${SchemaForm} name="message" label="Message" lookup=${bodyOf(`/pools/${pool}/${type}`)} />
-    ${!messages.some(one => one.name === type && one.idempotent) && html`<small>A pool does not remember calls, so a repeated call runs again.</small>`}`;
+    ${!idempotent.includes(type) && html`<small>A pool does not remember calls, so a repeated call runs again.</small>`}`;
   return {
     title: `Call the pool ${pool}`,
     button: "Call",
@@ -104,5 +110,7 @@ function callDialog(pool, messages) {
 /** @param {{pool: {name: string, messages?: Message[]}}} props */
 export function CallButton({pool: {name, messages = []}}) {
   const allowed = messages.filter(one => one.json && mayAt("write", {name, keyspace: ""}, {message: one.name}));
-  return allowed.length > 0 && html`<button aria-label="Call ${name}" onClick=${() => openDialog(callDialog(name, allowed))}>Call…</button>`;
+  return (
+    allowed.length > 0 && html`<${Opener} text="Call" label="Call ${name}" dialog=${() => callDialog(name, allowed)} />`
+  );
 }

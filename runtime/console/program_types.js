@@ -51,7 +51,9 @@ export const resultOf = (taskType, resultType) => description => {
   const tasks = description.components.schemas["quorate.Task-Output"]?.oneOf ?? [];
   const type = typeIn(description, tasks.find(task => task.properties?.type.enum?.[0] === taskType)?.["x-result"]);
   // A program may perform one type of task with several types of result.
-  return (type?.kind === "variant" && type.alternatives.find(one => one.name === resultType?.replaceAll("::", "."))) || type;
+  return (
+    (type?.kind === "variant" && type.alternatives.find(one => one.name === resultType?.replaceAll("::", "."))) || type
+  );
 };
 
 /**
@@ -62,7 +64,9 @@ export const resultOf = (taskType, resultType) => description => {
 function asStored(schema) {
   const fields = Object.entries(schema.properties ?? {});
   if (!fields.some(([, field]) => field.default !== undefined)) return schema;
-  const defaulted = fields.filter(([, field]) => field.$ref || (field.default !== undefined && !field.nullable && !field.anyOf?.[0].nullable));
+  const defaulted = fields.filter(
+    ([, field]) => field.$ref || (field.default !== undefined && !field.nullable && !field.anyOf?.[0].nullable),
+  );
   return {...schema, required: [...(schema.required ?? []), ...defaulted.map(([name]) => name)]};
 }
 
@@ -71,10 +75,14 @@ function asStored(schema) {
  * @type {(description: Description, actor: string) => Collection[]}
  */
 export function collectionsOf(description, actor) {
-  const stored = Object.fromEntries(Object.entries(description.components.schemas).map(([name, schema]) => [name, asStored(schema)]));
-  return (bodySchema(description, "put", `/actors/${actor}/entity`)?.oneOf ?? []).map(({properties: {name, entry, value} = {}}) => ({
-    name: `${name.enum?.[0]}`,
-    entry: entry && typeOf(entry, stored),
-    value: value && typeOf(value, stored),
-  }));
+  const stored = Object.fromEntries(
+    Object.entries(description.components.schemas).map(([name, schema]) => [name, asStored(schema)]),
+  );
+  return (bodySchema(description, "put", `/actors/${actor}/entity`)?.oneOf ?? []).map(
+    ({properties: {name, entry, value} = {}}) => ({
+      name: `${name.enum?.[0]}`,
+      entry: entry && typeOf(entry, stored),
+      value: value && typeOf(value, stored),
+    }),
+  );
 }

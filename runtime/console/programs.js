@@ -5,8 +5,8 @@ import {html} from "./preact-htm.js";
 import {bytesOf} from "./bytes.js";
 import {SilentNodes} from "./cluster_actors.js";
 import {Select, Table} from "./controls.js";
-import {openDialog} from "./dialogs.js";
 import {duration, listed} from "./format.js";
+import {Opener} from "./opener.js";
 import {may} from "./rights.js";
 import {EntityLink} from "./targets.js";
 
@@ -48,7 +48,13 @@ const runningFor = call => `running for ${duration(1000 * (call.running_s ?? 0))
 function faultsOf(group) {
   const {keyspace, shard, slow_call: slow} = group;
   /** @type {(fault: string, remedy: Fault["remedy"], call?: Call) => Fault} */
-  const one = (fault, remedy, call) => ({where: keyspace ? `${keyspace}, shard ${shard}` : "(group 0)", keyspace, fault, remedy, call});
+  const one = (fault, remedy, call) => ({
+    where: keyspace ? `${keyspace}, shard ${shard}` : "(group 0)",
+    keyspace,
+    fault,
+    remedy,
+    call,
+  });
   const faults = [
     ...group.suspensions.map(call => one("suspended after a crash", "resume", call)),
     ...group.disputes.map(call => one("not deterministic", "resume", call)),
@@ -108,7 +114,7 @@ export function ProgramFaults({programs}) {
   return html`<section id="faults">
     <header>
       <h2>Faults of handlers <small>this node runs the program ${programs.program}</small></h2>
-      ${offered.map(remedy => html`<button onClick=${() => openDialog(remedyDialog(remedy, programs))}>${remedies[remedy].title}…</button>`)}
+      ${offered.map(remedy => html`<${Opener} text=${remedies[remedy].title} dialog=${() => remedyDialog(remedy, programs)} />`)}
     </header>
     <${SilentNodes} nodes=${programs.silent_nodes} />
     ${differing.length > 0 && html`<p class="warn" data-programs>The programs differ: ${differing.join(", ")}.</p>`}

@@ -3,10 +3,10 @@
 // @ts-expect-error The build fetches this module.
 import {html} from "./preact-htm.js";
 import {bytesOf, keyText, parseKey, percentEncoded} from "./bytes.js";
-import {Failed, Quiet, Table, Whole} from "./controls.js";
-import {openDialog} from "./dialogs.js";
+import {Failed, Table, Whole} from "./controls.js";
 import {duration, number} from "./format.js";
 import {usePolled} from "./loading.js";
+import {Opener} from "./opener.js";
 import {linkWith, Pager, place, useRevealed} from "./place.js";
 import {limitsDialog, limitsText} from "./queue_limits.js";
 import {may} from "./rights.js";
@@ -54,7 +54,7 @@ const taskRow = task => html`<tr>
 
 /** @type {(root: string, queue: string, limits: Limits, group?: string) => unknown} */
 const changeButton = (root, queue, limits, group) =>
-  may("admin") && html` <${Quiet} act=${() => openDialog(limitsDialog(root, queue, limits, group))}>Change…<//>`;
+  may("admin") && html` <${Opener} quiet text="Change" dialog=${() => limitsDialog(root, queue, limits, group)} />`;
 
 /** @param {{root: string, name: string}} props */
 function QueueDetails({root, name}) {

@@ -5,14 +5,14 @@ import {html} from "./preact-htm.js";
 import {bulkDialog} from "./bulk_dialog.js";
 import {bytesOf, percentEncoded} from "./bytes.js";
 import {Field, Tick} from "./controls.js";
-import {openDialog} from "./dialogs.js";
 import {plural} from "./format.js";
 import {Refused} from "./node.js";
+import {Opener} from "./opener.js";
 import {go} from "./place.js";
 import {may} from "./rights.js";
 import {statusText} from "./run_list.js";
 import {readRuns, searchText} from "./run_search.js";
-import {keyInUrl, mayAt, targetText, workflowPath} from "./targets.js";
+import {isShown, keyInUrl, mayAt, targetText, workflowPath} from "./targets.js";
 
 /**
  * @typedef {import("./run_search.js").Run} Run
@@ -22,18 +22,27 @@ import {keyInUrl, mayAt, targetText, workflowPath} from "./targets.js";
 
 const reasonField = () => html`<${Field} name="reason" label="Reason (optional)" />`;
 const retryFields = () => html`<div>
-  <${Tick} name="resend" value="true" title="Resend" text="also repeat the open questions and tasks, which may then take effect twice" />
-  <${Tick} name="accept_changes" value="true" title="Accept changes" text="continue although the recorded steps would now send other messages" />
+  <${Tick} name="resend" value="true" title="Resend"
+    text="also repeat the open questions and tasks, which may then take effect twice" />
+  <${Tick} name="accept_changes" value="true" title="Accept changes"
+    text="continue although the recorded steps would now send other messages" />
 </div>`;
 
 /** @type {Control[]} */
 const controls = [
-  {verb: "Retry", done: "retried", statuses: ["stopped"], effect: "A retried run continues from its last step.", fields: retryFields},
+  {
+    verb: "Retry",
+    done: "retried",
+    statuses: ["stopped"],
+    effect: "A retried run continues from its last step.",
+    fields: retryFields,
+  },
   {
     verb: "Cancel",
     done: "asked to cancel",
     statuses: ["running", "stopped"],
-    effect: "A cancelled run undoes its work and ends. A stopped one does so only after a retry; Terminate ends it at once.",
+    effect:
+      "A cancelled run undoes its work and ends. A stopped one does so only after a retry; Terminate ends it at once.",
     fields: reasonField,
   },
   {
@@ -55,15 +64,21 @@ const controls = [
 function isOffered({verb, statuses}, workflow, run) {
   if (run && !statuses.includes(run.status)) return false;
   if (verb !== "Cancel") return may("admin");
-  return !run?.cancel_requested && mayAt("write", workflow, {key: run && bytesOf(run, "key"), message: "quorate.workflow.Cancel"});
+  return (
+    !run?.cancel_requested &&
+    mayAt("write", workflow, {key: run && bytesOf(run, "key"), message: "quorate.workflow.Cancel"})
+  );
 }
 
 /**
  * Returns the run, or null if it has been erased with the response.
- * @type {(control: Control, workflow: Workflow, key: string, request: import("./request.js").Request, form: FormData) => Promise<Run | null>}
+ * @type {(control: Control, workflow: Workflow, key: string, request: import("./request.js").Request,
+ *         form: FormData) => Promise<Run | null>}
  */
 function sendControl({verb}, workflow, key, request, form) {
-  const options = [...form].filter(([, value]) => value).map(([name, value]) => `&${name}=${encodeURIComponent(`${value}`)}`);
+  const options = [...form]
+    .filter(([, value]) => value)
+    .map(([name, value]) => `&${name}=${encodeURIComponent(`${value}`)}`);
   return request
     .write(`${workflowPath(workflow)}/${verb.toLowerCase()}?key=${percentEncoded(key)}${options.join("")}`)
     .catch(error => (error instanceof Refused && error.code === "compacted" ? null : Promise.reject(error)));
@@ -79,12 +94,13 @@ function controlDialog(control, workflow, shown) {
     button: `${verb} the run`,
     danger: verb !== "Retry",
     children: html`<p>${effect}</p>
-      ${isCancelled && html`<p class="warn">This run was asked to cancel, so it will undo its work and end as cancelled.</p>`} ${fields?.()}`,
+      ${isCancelled && html`<p class="warn">This run was asked to cancel, so it will undo its work and end as cancelled.</p>`}
+      ${fields?.()}`,
     async run(form, request) {
       const run = await sendControl(control, workflow, key, request, form);
       if (verb === "Retry" && run?.status === "stopped") return `The run has stopped again. ${run.reason ?? ""}`;
       if (run && verb !== "Erase") return `The status of the run is now “${statusText(run)}”.`;
-      if (!request.stopped) go({run: ""});
+      if (!request.stopped && isShown("workflow", workflow)) go({run: ""});
       return "The run is erased.";
     },
   };
@@ -98,7 +114,7 @@ const controlAllDialog = (control, workflow, search) =>
     danger: control.verb !== "Retry",
     children: control.fields?.(),
     async *find(read) {
-      for (let from = /** @type {string | null} */ (""); from !== null; ) {
+      for (let from = /** @type {string | null} */ (""); from !== null;) {
         const page = await readRuns(read, workflow, search, {from, limit: 1000});
         yield* page.runs.filter(run => isOffered(control, workflow, run)).map(run => bytesOf(run, "key"));
         from = page.next;
@@ -118,10 +134,19 @@ const controlAllDialog = (control, workflow, search) =>
 export const RunControls = ({workflow, run}) =>
   controls
     .filter(control => isOffered(control, workflow, run))
-    .map(control => html`<button key=${control.verb} onClick=${() => openDialog(controlDialog(control, workflow, run))}>${control.verb}…</button>`);
+    .map(
+      control =>
+        html`<${Opener} key=${control.verb} text=${control.verb} dialog=${() => controlDialog(control, workflow, run)} />`,
+    );
 
 /** @param {{workflow: Workflow, search: import("./run_search.js").Search}} props */
 export const AllRunsControls = ({workflow, search}) =>
   controls
-    .filter(control => control.statuses.includes(search.status === "overdue" ? "running" : search.status) && isOffered(control, workflow))
-    .map(control => html`<button key=${control.verb} onClick=${() => openDialog(controlAllDialog(control, workflow, search))}>${control.verb} all…</button>`);
+    .filter(
+      control =>
+        control.statuses.includes(search.status === "overdue" ? "running" : search.status) && isOffered(control, workflow),
+    )
+    .map(
+      control =>
+        html`<${Opener} key=${control.verb} text="${control.verb} all" dialog=${() => controlAllDialog(control, workflow, search)} />`,
+    );

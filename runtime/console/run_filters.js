@@ -23,7 +23,8 @@ const orders = [
 ];
 
 /** @param {number} [ms] */
-const localTime = ms => (ms === undefined ? "" : new Date(ms - 60_000 * new Date(ms).getTimezoneOffset()).toISOString().slice(0, 19));
+const localTime = ms =>
+  ms === undefined ? "" : new Date(ms - 60_000 * new Date(ms).getTimezoneOffset()).toISOString().slice(0, 19);
 
 /**
  * The URL has the time in UTC, so that it means the same in another time zone.
@@ -41,12 +42,17 @@ function TimeFilter({name, label, ms}) {
   function show(input) {
     if (input && input !== document.activeElement && !input.validity.badInput) input.value = localTime(ms);
   }
-  return html`<label><span>${label}</span><input type="datetime-local" name=${name} step="1" max="9999-12-31T23:59:59" ref=${show} onChange=${change} /></label>`;
+  return html`<label>
+    <span>${label}</span>
+    <input type="datetime-local" name=${name} max="9999-12-31T23:59" ref=${show} onChange=${change} />
+  </label>`;
 }
 
 /** @param {{search: Search}} props */
 export function RunFilters({search}) {
   const time = search.order === "ended" ? "Ended" : "Started";
+  /** @param {Input} event */
+  const reorder = event => go({order: event.currentTarget.value, from: ""});
   /** @param {SubmitEvent & {currentTarget: HTMLFormElement}} event */
   function addAttribute(event) {
     event.preventDefault();
@@ -64,7 +70,7 @@ export function RunFilters({search}) {
       <${TimeFilter} name="until" label="${time} before" ms=${search.until} />
       <label>
         <span>Order</span>
-        <select name="order" value=${search.order} onChange=${(/** @type {Input} */ event) => go({order: event.currentTarget.value, from: ""})}>
+        <select name="order" value=${search.order} onChange=${reorder}>
           ${orders.map(([value, text]) => html`<option value=${value}>${text}</option>`)}
         </select>
       </label>
@@ -72,7 +78,8 @@ export function RunFilters({search}) {
     </div>
     <p class="chips" id="attributes">
       ${search.attributes.map(
-        ([name, value]) => html`<a href=${linkWith({[attributeField + name]: "", from: ""})} aria-label="Remove the filter ${name} = ${value}">
+        ([name, value]) => html`<a href=${linkWith({[attributeField + name]: "", from: ""})}
+          aria-label="Remove the filter ${name} = ${value}">
           <${Whole} text="${name} = ${value}" /> ×
         </a>`,
       )}
@@ -95,14 +102,16 @@ export function StatusLinks({workflow, search}) {
   const counts = data ?? (isCostly ? previous : undefined);
   /** @type {(status: string, text: string, count?: number) => unknown} */
   const link = (status, text, count) =>
-    html`<a href=${linkWith({status, from: "", waited_s: ""})} data-status=${status} aria-current=${status === search.status ? "true" : undefined}>
+    html`<a href=${linkWith({status, from: "", waited_s: ""})} data-status=${status}
+      aria-current=${status === search.status ? "true" : undefined}>
       ${text}${count !== undefined && html` <b class=${status === "stopped" && count > 0 ? "warn" : ""}>${number(count)}</b>`}
     </a>`;
+  const consequence = lacksIndex(code) ? "For now, runs can be listed only by key." : "The runs cannot be counted.";
   return html`<nav class="chips" id="statuses" aria-label="Status">
       ${link("", "all", counts?.count)} ${statuses.map(status => link(status, status, counts?.statuses?.[status]))}
       ${link("overdue", "with an overdue task")}
     </nav>
-    ${failed && html`<p class="dim" id="no-counts">${lacksIndex(code) ? "For now, runs can be listed only by key." : "The runs cannot be counted."} ${failed}</p>`}`;
+    ${failed && html`<p class="dim" id="no-counts">${consequence} ${failed}</p>`}`;
 }
 
 /** @param {string} [code] of an error */

@@ -3,10 +3,10 @@
 // @ts-expect-error The build fetches this module.
 import {html} from "./preact-htm.js";
 import {percentEncoded} from "./bytes.js";
-import {Failed, Folded, Quiet, Table, Whole} from "./controls.js";
-import {openDialog} from "./dialogs.js";
+import {Failed, Folded, Table, Whole} from "./controls.js";
 import {clock, duration} from "./format.js";
 import {pollMs, useLoaded} from "./loading.js";
+import {Opener} from "./opener.js";
 import {linkWith, useRevealed} from "./place.js";
 import {may} from "./rights.js";
 import {RunControls} from "./run_controls.js";
@@ -44,16 +44,19 @@ function OpenTasks({workflow, run, runKey}) {
   const rows = (run.steps ?? []).flatMap((step, index) =>
     (step.tasks ?? []).map(({item, task}) => {
       const name = `task ${item + 1} of step ${index + 1}`;
-      const report = () => openDialog(taskDialog(workflow, {token: task, step, name: `${name} of the run ${keyInUrl(runKey)}`}));
+      const report = () => taskDialog(workflow, {token: task, step, name: `${name} of the run ${keyInUrl(runKey)}`});
       return html`<tr key=${task}>
         <th scope="row" class="left">${step.task_type} <small>${name}</small></th>
         <td>${duration(step.waited_ms)}</td>
         <td class="left stored token">${task}</td>
-        <td class="act">${mayReport(workflow) && html`<${Quiet} label="Report ${name}" act=${report}>Report…<//>`}</td>
+        <td class="act">${mayReport(workflow) && html`<${Opener} quiet text="Report" label="Report ${name}" dialog=${report} />`}</td>
       </tr>`;
     }),
   );
-  return rows.length > 0 && html`<${Table} look="open-tasks" head=${["Open task", "#Waited", "Token", "#Outcome"]} none="">${rows}<//>`;
+  return (
+    rows.length > 0 &&
+    html`<${Table} look="open-tasks" head=${["Open task", "#Waited", "Token", "#Outcome"]} none="">${rows}<//>`
+  );
 }
 
 /** @param {{workflow: Workflow, runKey: import("./bytes.js").Bytes}} props */
@@ -65,8 +68,10 @@ export function RunPanel({workflow, runKey}) {
   const maySignal = run && !run.ended_ms && signalsOf(workflow, runKey).length > 0;
   return html`<section id="run" ref=${panel}>
     <header>
-      <h2><${Whole} text=${keyInUrl(runKey)} /> <small class=${run?.status === "stopped" ? "warn" : ""}>${run && statusText(run)}</small></h2>
-      ${maySignal && html`<button onClick=${() => openDialog(signalDialog(workflow, run))}>Signal…</button>`}
+      <h2>
+        <${Whole} text=${keyInUrl(runKey)} /> <small class=${run?.status === "stopped" ? "warn" : ""}>${run && statusText(run)}</small>
+      </h2>
+      ${maySignal && html`<${Opener} text="Signal" dialog=${() => signalDialog(workflow, run)} />`}
       ${run && html`<${RunControls} workflow=${workflow} run=${run} />`}
       <a href=${linkWith({run: ""})}>Close</a>
     </header>

@@ -59,7 +59,8 @@ export const searchIn = fields => ({
  * Whether the search needs the index of runs, which a cluster lacks until its upgrade is finished.
  * @param {Search} search
  */
-export const filtersByIndex = ({since, until, attributes}) => since !== undefined || until !== undefined || attributes.length > 0;
+export const filtersByIndex = ({since, until, attributes}) =>
+  since !== undefined || until !== undefined || attributes.length > 0;
 
 /**
  * Returns the parameters that a list and a count share.

@@ -18,6 +18,9 @@ import {alternativeOf, blankValue, member} from "./schema_values.js";
 /** @type {(props: Editor<"list" | "tuple">) => Value[]} */
 const elementsOf = ({value, fallback}) => /** @type {Value[] | undefined} */ (value ?? fallback) ?? [];
 
+/** @type {(props: Editor<"list" | "tuple">, at: number) => (element: Value) => void} */
+const setter = (props, at) => element => props.set(elementsOf(props).with(at, element));
+
 /** @type {(name: unknown, note: string, editor: unknown, action?: unknown) => unknown} */
 const part = (name, note, editor, action) =>
   html`<div class="part"><div>${name} <small>${note}</small> ${action}</div>${editor}</div>`;
@@ -31,7 +34,11 @@ function StructEditor({type, value, path, set}) {
       set({...(isObject(value) && value), [name]: next, ...(tag && {[tag]: alternative})});
     const note = [type.isNullable ? `optional ${type.name}` : type.name, hint].filter(Boolean).join("; ");
     const props = {type, fallback, value: member(value, name), tag: tag && member(value, tag), set: setField};
-    return part(html`<b>${name}</b>`, note, html`<${ValueEditor} ...${props} path=${path ? `${path}.${name}` : name} mayBeAbsent=${!isRequired} />`);
+    return part(
+      html`<b>${name}</b>`,
+      note,
+      html`<${ValueEditor} ...${props} path=${path ? `${path}.${name}` : name} mayBeAbsent=${!isRequired} />`,
+    );
   }
   const fields = type.fields();
   return html`<div class="parts">${fields.length > 0 ? fields.map(line) : html`<p class="dim">It has no fields.</p>`}</div>`;
@@ -45,7 +52,7 @@ function ListEditor(props) {
     part(
       `[${at}]`,
       "",
-      html`<${ValueEditor} type=${type.item} value=${element} path="${path}[${at}]" set=${(/** @type {Value} */ next) => set(elements.with(at, next))} />`,
+      html`<${ValueEditor} type=${type.item} value=${element} path="${path}[${at}]" set=${setter(props, at)} />`,
       html`<${Quiet} label="Remove ${path}[${at}]" act=${() => set(elements.toSpliced(at, 1))}>Remove<//>`,
     ),
   );
@@ -55,13 +62,13 @@ function ListEditor(props) {
 
 /** @param {Editor<"tuple">} props */
 function TupleEditor(props) {
-  const {type, path, set} = props;
+  const {type, path} = props;
   const elements = elementsOf(props);
   const lines = type.parts.map((one, at) =>
     part(
       type.labels?.[at] ?? `[${at}]`,
       one.name,
-      html`<${ValueEditor} type=${one} value=${elements[at]} path="${path}[${at}]" set=${(/** @type {Value} */ next) => set(elements.with(at, next))} />`,
+      html`<${ValueEditor} type=${one} value=${elements[at]} path="${path}[${at}]" set=${setter(props, at)} />`,
     ),
   );
   return html`<div class="parts">${lines}</div>`;
@@ -85,7 +92,8 @@ function MapEditor({type, value, path, set}) {
       html`<input aria-label="key of ${path}[${at}]" placeholder="key" autocomplete="off" value=${key} ref=${refusing(problem)}
         onInput=${(/** @type {Input} */ event) => change(entries.with(at, [event.currentTarget.value, entry]))} />`,
       "",
-      html`<${ValueEditor} type=${type.item} value=${entry} path="${path}[${at}]" set=${(/** @type {Value} */ next) => change(entries.with(at, [key, next]))} />`,
+      html`<${ValueEditor} type=${type.item} value=${entry} path="${path}[${at}]"
+        set=${(/** @type {Value} */ next) => change(entries.with(at, [key, next]))} />`,
       html`<${Quiet} label="Remove ${path}[${at}]" act=${() => change(entries.toSpliced(at, 1))}>Remove<//>`,
     );
   });
@@ -109,7 +117,8 @@ function VariantEditor({type, value, tag, path, set}) {
     <select aria-label="type of ${path}" value=${held} onChange=${select}>
       ${alternatives.map((one, at) => html`<option value=${at}>${tags?.[at] ?? one.name}</option>`)}
     </select>
-    <${ValueEditor} key=${held} type=${alternatives[held]} value=${value} path=${path} set=${(/** @type {Value} */ next) => set(next, tags?.[held])} />
+    <${ValueEditor} key=${held} type=${alternatives[held]} value=${value} path=${path}
+      set=${(/** @type {Value} */ next) => set(next, tags?.[held])} />
   </div>`;
 }
 
@@ -134,7 +143,8 @@ const editors = {
 export function ValueEditor(props) {
   const {type, value, path, mayBeAbsent, fallback, set} = props;
   const editor = editors[type.kind];
-  if (!type.isNullable && !(mayBeAbsent && ["struct", "tuple", "variant"].includes(type.kind))) return html`<${editor} ...${props} />`;
+  if (!type.isNullable && !(mayBeAbsent && ["struct", "tuple", "variant"].includes(type.kind)))
+    return html`<${editor} ...${props} />`;
   // An optional that is left out keeps its default, so only null empties it.
   const shown = type.isNullable && value === undefined ? fallback : value;
   const isSet = shown !== undefined && shown !== null;

@@ -19,7 +19,7 @@ import {blankValue, misfit} from "./schema_values.js";
  */
 
 /**
- * Returns the node's description, or null if it could not be loaded. Neither changes later, so that a draft stays.
+ * Returns the node's description, or null while it cannot be loaded. A later error does not take it away from a draft.
  * @returns {import("./program_types.js").Description | null | undefined}
  */
 export function useDescription() {
@@ -32,7 +32,8 @@ export function useDescription() {
 /** @type {(type: Type | undefined, form: Form) => {value?: Value, text?: Json}} */
 function firstDraft(type, {initial, suggest}) {
   if (!type) return {text: indented(initial ?? "")};
-  if (initial !== undefined) return misfit(type, parseExact(initial)) === null ? {value: parseExact(initial)} : {text: indented(initial)};
+  if (initial !== undefined)
+    return misfit(type, parseExact(initial)) === null ? {value: parseExact(initial)} : {text: indented(initial)};
   return {value: type.kind === "struct" ? Object.assign(blankValue(type) ?? {}, suggest?.(type)) : blankValue(type)};
 }
 
@@ -45,13 +46,18 @@ export function TypedForm({type, ...form}) {
   const [{value, text, problem}, setDraft] = useState(() => firstDraft(type, form));
   const box = useRef(null);
   useLayoutEffect(() => {
-    if (!document.activeElement?.matches("dialog :is(input, select, textarea)")) box.current.querySelector("textarea, input, select")?.focus();
+    if (!document.activeElement?.matches("dialog :is(input, select, textarea)"))
+      box.current.querySelector("textarea, input, select")?.focus();
   }, []);
   function showFields() {
     try {
       const parsed = parseExact(checkedJson(text, name));
       const path = type ? misfit(type, parsed) : "";
-      setDraft(path === null ? {value: parsed} : {text, problem: `The fields cannot show ${name}${path}: it is missing, unknown or of another type.`});
+      setDraft(
+        path === null
+          ? {value: parsed}
+          : {text, problem: `The fields cannot show ${name}${path}: it is missing, unknown or of another type.`},
+      );
     } catch (error) {
       setDraft({text, problem: /** @type {Error} */ (error).message});
     }
@@ -65,7 +71,8 @@ export function TypedForm({type, ...form}) {
     </legend>
     ${
       hasFields
-        ? html`<${ValueEditor} type=${type} value=${value} path=${type?.kind === "struct" ? "" : name} set=${(/** @type {Value} */ next) => setDraft({value: next})} />
+        ? html`<${ValueEditor} type=${type} value=${value} path=${type?.kind === "struct" ? "" : name}
+              set=${(/** @type {Value} */ next) => setDraft({value: next})} />
             <input type="hidden" name=${name} value=${JSON.stringify(value)} />`
         : html`<textarea name=${name} aria-label="${label} as JSON" class="code json" spellcheck=${false} value=${text}
             onInput=${(/** @type {import("./schema_inputs.js").Input} */ event) => setDraft({text: event.currentTarget.value})} />`
@@ -95,7 +102,8 @@ export function Choice({name, label, options, initial, children}) {
   const [chosen, choose] = useState(initial ?? options[0][0]);
   return html`<label>
       <span>${label}</span>
-      <select name=${name} value=${chosen} onChange=${(/** @type {import("./schema_inputs.js").Input} */ event) => choose(event.currentTarget.value)}>
+      <select name=${name} value=${chosen}
+        onChange=${(/** @type {import("./schema_inputs.js").Input} */ event) => choose(event.currentTarget.value)}>
         ${options.map(([value, text = value]) => html`<option value=${value}>${text}</option>`)}
       </select>
     </label>

@@ -36,7 +36,8 @@ export function NumberInput({type, value, path, mayBeAbsent, fallback, set}) {
     const typed = currentTarget.value.trim();
     set(typed === "" && mayBeAbsent ? undefined : numberFrom(typed));
   }
-  return html`<input aria-label=${path} autocomplete="off" value=${text} placeholder=${digitsOf(fallback)} ref=${refusing(problem)} onInput=${edit} />`;
+  return html`<input aria-label=${path} autocomplete="off" value=${text} placeholder=${digitsOf(fallback)}
+    ref=${refusing(problem)} onInput=${edit} />`;
 }
 
 /**
@@ -46,7 +47,9 @@ export function NumberInput({type, value, path, mayBeAbsent, fallback, set}) {
 function submitOnEnter(event) {
   if (event.key !== "Enter" || event.shiftKey || event.isComposing) return;
   event.preventDefault();
-  /** @type {HTMLElement | null | undefined} */ (event.currentTarget.form?.querySelector("button:not([type=button])"))?.click();
+  /** @type {HTMLElement | null | undefined} */ (
+    event.currentTarget.form?.querySelector("button:not([type=button])")
+  )?.click();
 }
 
 /** @param {string} base64 */
@@ -65,6 +68,7 @@ export function TextInput({type, value, path, mayBeAbsent, fallback, set}) {
   const text = `${isBinary ? member(shown, "base64") : shown}`;
   const {name, pattern, example} = /** @type {Editor<"text">["type"]} */ (isBinary ? base64Type : type);
   const isValid = !pattern || (text === "" && mayBeAbsent) || new RegExp(`^(?:${pattern})$`).test(text);
+  const problem = isValid ? "" : `Enter ${example ? `a ${name}, such as ${example}` : name}.`;
   /** @param {Input} event */
   function edit({currentTarget: {value: typed}}) {
     if (isBinary) set({base64: typed});
@@ -73,7 +77,7 @@ export function TextInput({type, value, path, mayBeAbsent, fallback, set}) {
   const other = isBinary ? textIn(text) : {base64: btoa(encode(text))};
   return html`<div class="beside">
     <textarea aria-label=${path} rows="1" spellcheck=${false} value=${text} placeholder=${example}
-      ref=${refusing(isValid ? "" : `Enter ${example ? `a ${name}, such as ${example}` : name}.`)} onInput=${edit} onKeyDown=${submitOnEnter} />
+      ref=${refusing(problem)} onInput=${edit} onKeyDown=${submitOnEnter} />
     ${
       type.mayBeBinary &&
       html`<${Quiet} label="base64 for ${path}" aria-pressed=${isBinary} disabled=${other === null} act=${() => set(other)}>base64<//>`
@@ -88,7 +92,8 @@ export const BooleanInput = ({value, path, fallback, set}) =>
 
 /** @param {Editor<"enum">} props */
 export const EnumInput = ({type, value, path, mayBeAbsent, fallback, set}) =>
-  html`<select aria-label=${path} value=${value ?? ""} onChange=${(/** @type {Input} */ event) => set(event.currentTarget.value || undefined)}>
+  html`<select aria-label=${path} value=${value ?? ""}
+    onChange=${(/** @type {Input} */ event) => set(event.currentTarget.value || undefined)}>
     ${mayBeAbsent && html`<option value="">${fallback === undefined ? "(not set)" : `(default: ${digitsOf(fallback)})`}</option>`}
     ${type.words.map(word => html`<option value=${word}>${word}</option>`)}
   </select>`;
@@ -108,5 +113,6 @@ export function JsonInput({value, path, mayBeAbsent, set}) {
       setTyped({text, value, problem: 'Enter JSON, such as "text", 1 or {"a": true}.'});
     }
   }
-  return html`<textarea aria-label=${path} class="code" rows="1" spellcheck=${false} value=${text} ref=${refusing(problem)} onInput=${edit} />`;
+  return html`<textarea aria-label=${path} class="code" rows="1" spellcheck=${false} value=${text}
+    ref=${refusing(problem)} onInput=${edit} />`;
 }

@@ -35,7 +35,8 @@ export const anyJson = {kind: "json", name: "JSON"};
  * @param {Value} value
  * @returns {value is {[name: string]: Value}}
  */
-export const isObject = value => typeof value === "object" && value !== null && !Array.isArray(value) && !isExactNumber(value);
+export const isObject = value =>
+  typeof value === "object" && value !== null && !Array.isArray(value) && !isExactNumber(value);
 
 /** @param {Schema} schema */
 const wordsOf = schema => (schema.enum ?? []).map(String);
@@ -51,7 +52,9 @@ function stringType(schema) {
   if (schema.enum) return {kind: "enum", name: "enum", words: wordsOf(schema)};
   if (schema.format === "byte") return base64Type;
   if (schema.format === "date-time") return {kind: "text", name: "time", example: "2030-01-31T12:00:00Z"};
-  return schema.pattern ? {kind: "text", name: "duration", pattern: schema.pattern, example: "1.5s"} : {kind: "text", name: "string"};
+  return schema.pattern
+    ? {kind: "text", name: "duration", pattern: schema.pattern, example: "1.5s"}
+    : {kind: "text", name: "string"};
 }
 
 /** @type {(schema: Schema, components: Components) => Type} */
@@ -69,14 +72,16 @@ function fieldsOf({properties = {}, required = [], not}, components) {
   const oneofs = (not?.anyOf ?? []).map(conflict => (conflict.anyOf ?? []).flatMap(one => one.required ?? []));
   const names = Object.keys(properties);
   const tags = names.map(name => `@${name}-type`);
-  return names.filter(name => !tags.includes(name)).map(name => {
-    const tag = names.find(other => other === `@${name}-type`);
-    const schema = properties[name];
-    const type = tag ? variantType(schema, components, wordsOf(properties[tag])) : typeOf(schema, components);
-    const oneof = oneofs.find(members => members.includes(name));
-    const hint = oneof && `at most one of ${oneof.join(", ")}`;
-    return {name, type, isRequired: required.includes(name), fallback: schema.default, tag, hint};
-  });
+  return names
+    .filter(name => !tags.includes(name))
+    .map(name => {
+      const tag = names.find(other => other === `@${name}-type`);
+      const schema = properties[name];
+      const type = tag ? variantType(schema, components, wordsOf(properties[tag])) : typeOf(schema, components);
+      const oneof = oneofs.find(members => members.includes(name));
+      const hint = oneof && `at most one of ${oneof.join(", ")}`;
+      return {name, type, isRequired: required.includes(name), fallback: schema.default, tag, hint};
+    });
 }
 
 /** @type {(schema: Schema, components: Components, name?: string) => Type} */

@@ -23,7 +23,8 @@ export function numberProblem({range, words = []}, text) {
 }
 
 /** @type {(object: Value, name: string) => Value} */
-export const member = (object, name) => (isObject(object) && Object.hasOwn(object, name) ? Reflect.get(object, name) : undefined);
+export const member = (object, name) =>
+  isObject(object) && Object.hasOwn(object, name) ? Reflect.get(object, name) : undefined;
 
 /**
  * Returns a value with only the required parts. Its numbers are empty unless they have a default, so that the user has to enter them.
@@ -47,7 +48,12 @@ export function blankValue(type) {
     case "variant":
       return blankValue(type.alternatives[0]);
     case "struct":
-      return Object.fromEntries(type.fields().filter(field => field.isRequired).flatMap(blankMembers));
+      return Object.fromEntries(
+        type
+          .fields()
+          .filter(field => field.isRequired)
+          .flatMap(blankMembers),
+      );
     default:
       return "";
   }
@@ -96,7 +102,8 @@ function structMisfit(type, value, path) {
 export function misfit(type, value, path = "", tag = undefined) {
   if (type.kind === "json" || (value === null && type.isNullable)) return null;
   /** @type {(parts: [string | number, Value][], typeAt: (index: number) => Type) => string | null} */
-  const inParts = (parts, typeAt) => parts.map(([at, part], index) => misfit(typeAt(index), part, `${path}[${at}]`)).find(Boolean) ?? null;
+  const inParts = (parts, typeAt) =>
+    parts.map(([at, part], index) => misfit(typeAt(index), part, `${path}[${at}]`)).find(Boolean) ?? null;
   const isText = typeof value === "string";
   switch (type.kind) {
     case "boolean":
@@ -112,7 +119,9 @@ export function misfit(type, value, path = "", tag = undefined) {
     case "map":
       return isObject(value) ? inParts(Object.entries(value), () => type.item) : path;
     case "tuple":
-      return Array.isArray(value) && value.length === type.parts.length ? inParts([...value.entries()], at => type.parts[at]) : path;
+      return Array.isArray(value) && value.length === type.parts.length
+        ? inParts([...value.entries()], at => type.parts[at])
+        : path;
     case "struct":
       return isObject(value) ? structMisfit(type, value, path) : path;
     default: {

@@ -46,12 +46,17 @@ export function grantedKeys(verb, {name, keyspace}, message) {
   return grantsFor(verb, {keyspace, service: "actors", message})
     .map(({from = "", to = ""}) => ({from: encode(from), to: encode(to) || end}))
     .filter(({from, to}) => from < end && to > first)
-    .map(({from, to}) => ({from: from > first ? from.slice(first.length) : "", to: to < end ? to.slice(first.length) : ""}));
+    .map(({from, to}) => ({
+      from: from > first ? from.slice(first.length) : "",
+      to: to < end ? to.slice(first.length) : "",
+    }));
 }
 
 /** @type {(verb: "read" | "write", target: Target, scope?: {key?: Bytes, allKeys?: boolean, message?: string | null}) => boolean} */
 export const mayAt = (verb, target, {key, allKeys, message} = {}) =>
-  grantedKeys(verb, target, message).some(({from, to}) => (allKeys ? !from && !to : key === undefined || (from <= key && (!to || key < to))));
+  grantedKeys(verb, target, message).some(({from, to}) =>
+    allKeys ? !from && !to : key === undefined || (from <= key && (!to || key < to)),
+  );
 
 /**
  * Returns each declaration once for every keyspace that it can run in.
@@ -64,7 +69,9 @@ export function targetsOf(declared, view) {
   // A class that names no keyspace can run in any. Only observers can list them.
   const listed = view.keyspaces.filter(one => one.machine === "services").map(one => one.name);
   const anywhere = [...new Set(["", ...listed, ...grantedKeyspaces({service: "actors"})])];
-  return declared.flatMap(one => (one.keyspace === undefined ? anywhere : [one.keyspace]).map(keyspace => ({...one, keyspace})));
+  return declared.flatMap(one =>
+    (one.keyspace === undefined ? anywhere : [one.keyspace]).map(keyspace => ({...one, keyspace})),
+  );
 }
 
 /**
@@ -85,6 +92,12 @@ export function useTarget(field, targets, preferred) {
   // Any keyspace may be a restored copy of the declared one.
   return found && keyspace !== undefined ? {...found, keyspace} : found;
 }
+
+/**
+ * Whether the URL's `field` still names the target. A dialog can be reopened in another view.
+ * @type {(field: string, target: Target) => boolean}
+ */
+export const isShown = (field, {name, keyspace}) => place()[field] === name && (place().keyspace ?? keyspace) === keyspace;
 
 /** @param {{actor: string, keyspace?: string, entityKey: Bytes}} props */
 export function EntityLink({actor, keyspace, entityKey}) {

@@ -27,7 +27,8 @@ export const mayReport = workflow =>
 
 /** @type {(kind: string, task?: Task) => unknown} */
 function fieldsOf(kind, task) {
-  if (kind !== "result") return html`<${Field} name="text" label=${kind === "heartbeat" ? "Progress (optional)" : "Reason"} />`;
+  if (kind !== "result")
+    return html`<${Field} name="text" label=${kind === "heartbeat" ? "Progress (optional)" : "Reason"} />`;
   if (task && !task.step.result_type) return html`<p class="dim">This task has no result value.</p>`;
   const lookup = resultOf(task?.step.task_type, task?.step.result_type);
   return html`<${SchemaForm} name="result" label=${task ? "Result" : "Result, if the task has one"} lookup=${lookup} />`;
@@ -57,10 +58,12 @@ export const taskDialog = (workflow, task) => ({
     const token = task?.token ?? `${form.get("task")}`.trim();
     const body = reportIn(form, token, task);
     // The response to an outcome does not say whether the run has used it.
-    if (kind !== "heartbeat" && (await ask(`${path}?task=${encodeURIComponent(token)}`)).abandoned) throw new Error(`Nothing was sent. ${abandonedText}`);
+    if (kind !== "heartbeat" && (await ask(`${path}?task=${encodeURIComponent(token)}`)).abandoned)
+      throw new Error(`Nothing was sent. ${abandonedText}`);
     const {abandoned, cancelled} = await request.write(path, {body});
     if (abandoned) throw new Error(abandonedText);
-    if (kind === "heartbeat") return cancelled ? "The run has cancelled the task, which should stop." : "The heartbeat is recorded.";
+    if (kind === "heartbeat")
+      return cancelled ? "The run has cancelled the task, which should stop." : "The heartbeat is recorded.";
     return `The ${kind} is reported.`;
   },
 });

@@ -11,7 +11,7 @@ import {bodyOf} from "./program_types.js";
 import {newIdempotencyKey} from "./request.js";
 import {Choice, jsonIn, SchemaForm} from "./schema_form.js";
 import {member} from "./schema_values.js";
-import {keyInUrl, mayAt, targetText, workflowPath} from "./targets.js";
+import {isShown, keyInUrl, mayAt, targetText, workflowPath} from "./targets.js";
 
 /**
  * @typedef {import("./dialogs.js").Dialog} Dialog
@@ -38,7 +38,8 @@ export const mayStart = workflow => mayAt("write", workflow, {message: workflow.
 /** @param {Workflow} workflow */
 function inputForm({name, input}) {
   const isRule = input === "quorate::schedule_rule";
-  return html`<${SchemaForm} name="input" label="Input" lookup=${bodyOf(`/workflows/${name}`)} initial=${isRule ? JSON.stringify(rule) : undefined} />
+  return html`<${SchemaForm} name="input" label="Input" lookup=${bodyOf(`/workflows/${name}`)}
+      initial=${isRule ? JSON.stringify(rule) : undefined} />
     ${isRule && ruleHelp()}`;
 }
 
@@ -51,7 +52,12 @@ export const startDialog = workflow => ({
   async run(form, request) {
     const answer = await request.write(workflowPath(workflow), {body: jsonIn(form, "input")});
     const [key, text] = [bytesOf(answer, "key"), keyInUrl(bytesOf(answer, "key"))];
-    if (!request.stopped && mayAt("read", workflow, {key, message: "quorate.workflow.Show"})) go({run: text});
+    if (
+      !request.stopped &&
+      isShown("workflow", workflow) &&
+      mayAt("read", workflow, {key, message: "quorate.workflow.Show"})
+    )
+      go({run: text});
     return answer.started ? `The run ${text} has started.` : `The run ${text} had already started with this input.`;
   },
 });
@@ -96,16 +102,21 @@ async function sendSignal(signal, request, wasPending = false) {
 function keyFieldsOf(run, type) {
   const input = parseExact(run.input ?? "null");
   const fields = type.kind === "struct" ? type.fields().map(({name}) => ({name, value: member(input, name)})) : [];
-  const keys = fields.filter(({value}) => value !== undefined && (isExactNumber(value) ? value.rawJSON : value) === run.key);
+  const keys = fields.filter(
+    ({value}) => value !== undefined && (isExactNumber(value) ? value.rawJSON : value) === run.key,
+  );
   return Object.fromEntries(keys.map(({name, value}) => [name, value]));
 }
 
 /** @type {(workflow: Workflow, type: string, run?: Run) => unknown} */
 function signalForm(workflow, type, run) {
   const isRule = type === "quorate::change_schedule";
-  const initial = isRule ? JSON.stringify({rule: parseExact(run?.status_value ?? "{}").rule ?? {...rule, name: run?.key ?? rule.name}}) : undefined;
+  const initial = isRule
+    ? JSON.stringify({rule: parseExact(run?.status_value ?? "{}").rule ?? {...rule, name: run?.key ?? rule.name}})
+    : undefined;
   const lookup = bodyOf(`/workflows/${workflow.name}/signals/${type}`);
-  return html`<${SchemaForm} name="signal" label="Signal" ...${{lookup, initial}} suggest=${run && keyFieldsOf.bind(null, run)} />${isRule && ruleHelp()}`;
+  return html`<${SchemaForm} name="signal" label="Signal" ...${{lookup, initial}} suggest=${run && keyFieldsOf.bind(null, run)} />
+    ${isRule && ruleHelp()}`;
 }
 
 /** @param {{workflow: Workflow}} props */
@@ -122,7 +133,10 @@ function OptionalStart({workflow}) {
 export function signalDialog(workflow, run) {
   const {responses = {}} = workflow;
   const key = run && bytesOf(run, "key");
-  const types = signalsOf(workflow, key).map(type => [type, responses[type] ? `${type}, with the response ${responses[type]}` : type]);
+  const types = signalsOf(workflow, key).map(type => [
+    type,
+    responses[type] ? `${type}, with the response ${responses[type]}` : type,
+  ]);
   return {
     id: `signal ${workflowPath(workflow)} ${key === undefined ? "" : keyInUrl(key)}`,
     title: `Send a signal to a run of ${targetText(workflow)}`,
@@ -132,7 +146,8 @@ export function signalDialog(workflow, run) {
       ${!run && mayStart(workflow) && html`<${OptionalStart} workflow=${workflow} />`}`,
     async run(form, request) {
       const [type, message, starts] = [`${form.get("type")}`, jsonIn(form, "signal"), form.has("start")];
-      const path = `${workflowPath(workflow)}/signals/${encodeURIComponent(type)}?timeout_ms=${responseWaitMs}${starts ? "&start=true" : ""}`;
+      const query = `timeout_ms=${responseWaitMs}${starts ? "&start=true" : ""}`;
+      const path = `${workflowPath(workflow)}/signals/${encodeURIComponent(type)}?${query}`;
       const body = starts ? `{"input":${jsonIn(form, "input")},"signal":${message}}` : message;
       return sendSignal({type, path, body, key: newIdempotencyKey()}, request);
     },

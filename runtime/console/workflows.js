@@ -4,8 +4,8 @@
 import {html} from "./preact-htm.js";
 import {SilentNodes, sumOf, useActorStatus} from "./cluster_actors.js";
 import {Failed} from "./controls.js";
-import {openDialog} from "./dialogs.js";
 import {plural} from "./format.js";
+import {Opener} from "./opener.js";
 import {linkTo, place} from "./place.js";
 import {Queues} from "./queues.js";
 import {may} from "./rights.js";
@@ -30,9 +30,18 @@ function troublesIn(groups) {
     const {name, keyspace} = shards[0];
     const counts = [
       {status: "stopped", noun: "stopped run", count: sumOf(shards, one => one.stopped_runs)},
-      {status: "overdue", noun: "overdue task", count: sumOf(shards.flatMap(one => one.tasks), tasks => tasks.overdue)},
+      {
+        status: "overdue",
+        noun: "overdue task",
+        count: sumOf(
+          shards.flatMap(one => one.tasks),
+          tasks => tasks.overdue,
+        ),
+      },
     ];
-    return counts.filter(({count}) => count > 0).map(({status, noun, count}) => ({name, keyspace, status, text: plural(count, noun)}));
+    return counts
+      .filter(({count}) => count > 0)
+      .map(({status, noun, count}) => ({name, keyspace, status, text: plural(count, noun)}));
   });
 }
 
@@ -45,10 +54,10 @@ const troubleLink = trouble =>
 /** @param {{workflow: Workflow}} props */
 function Openers({workflow}) {
   /** @type {(dialog: typeof startDialog, text: string) => unknown} */
-  const opener = (dialog, text) => html`<button onClick=${() => openDialog(dialog(workflow))}>${text}</button>`;
-  return html`${mayStart(workflow) && opener(startDialog, "Start a run…")}
-  ${signalsOf(workflow).length > 0 && opener(signalDialog, "Send a signal…")}
-  ${mayReport(workflow) && opener(taskDialog, "Report a task…")}`;
+  const opener = (dialog, text) => html`<${Opener} text=${text} dialog=${() => dialog(workflow)} />`;
+  return html`${mayStart(workflow) && opener(startDialog, "Start a run")}
+  ${signalsOf(workflow).length > 0 && opener(signalDialog, "Send a signal")}
+  ${mayReport(workflow) && opener(taskDialog, "Report a task")}`;
 }
 
 /** @param {{workflow: Workflow}} props */
@@ -62,7 +71,9 @@ function Runs({workflow}) {
       ${readable.length > 0 && html`<${RunFilters} search=${search} />`}
       ${
         mayList
-          ? html`<div class="toolbar" id="all-runs"><${StatusLinks} ...${{workflow, search}} /><${AllRunsControls} ...${{workflow, search}} /></div>
+          ? html`<div class="toolbar" id="all-runs">
+                <${StatusLinks} ...${{workflow, search}} /><${AllRunsControls} ...${{workflow, search}} />
+              </div>
               <${RunList} ...${{workflow, search}} />`
           : html`<p class="dim" id="unlisted">You may not list these runs.</p>`
       }
@@ -80,7 +91,10 @@ export function Workflows({workflows, view}) {
   // A link to all stopped or overdue runs leads to the first workflow that has some.
   const awaitsTroubles = status && may("observe") && !figures && !failed;
   const troubled = troubles.find(one => one.status === status);
-  const preferred = targets.find(one => troubled && targetText(one) === targetText(troubled)) ?? targets.find(one => mayAt("read", one)) ?? targets[0];
+  const preferred =
+    targets.find(one => troubled && targetText(one) === targetText(troubled)) ??
+    targets.find(one => mayAt("read", one)) ??
+    targets[0];
   const workflow = useTarget("workflow", targets, awaitsTroubles ? undefined : preferred);
   if (targets.length === 0) return html`<section><p class="dim">You have no grant for a workflow.</p></section>`;
   return html`<section>

@@ -82,20 +82,30 @@ async function checkFigures(tools) {
     await show("actors?list=faults");
     await seen("[data-programs]", "n1 runs b2, n2 runs a1");
     const faults = [`suspended after a crash,orders,Place,${attack}`, "crashed only on n2,orders,Pay,o1"];
-    await lists("[data-handler-fault] td", [...faults, "replicas differ without a majority,,,", "query running for 7 s,orders,Find,o2"]);
+    await lists("[data-handler-fault] td", [
+      ...faults,
+      "replicas differ without a majority,,,",
+      "query running for 7 s,orders,Find,o2",
+    ]);
     await lists("#faults header button", ["Resume all handlers…", "Choose whose state to keep…", "Abort slow calls…"]);
     await noFaults("the faults of handlers");
     await open("Choose whose state to keep…");
     await submit();
     await done("n3 did not respond");
-    expect(`${await page.evaluate(() => window.sent)}` === "POST /programs/winner?all_nodes=true&node=n2", "it has sent something else");
+    expect(
+      `${await page.evaluate(() => window.sent)}` === "POST /programs/winner?all_nodes=true&node=n2",
+      "it has sent something else",
+    );
   });
   await step("an actor's row has its rate, handler time and lag, and a keyspace that cannot run it is named", async () => {
     await page.evaluate(
       async samples => {
         const {html, render} = await import("/console/preact-htm.js");
         const {ActorTables} = await import("/console/actor_figures.js");
-        render(html`<${ActorTables} ...${samples} view=${{keyspaces: []}} />`, document.body.appendChild(document.createElement("div")));
+        render(
+          html`<${ActorTables} ...${samples} view=${{keyspaces: []}} />`,
+          document.body.appendChild(document.createElement("div")),
+        );
       },
       {first: sample(10, attack), last: sample(15, attack)},
     );
@@ -110,7 +120,9 @@ async function checkWholeCluster(tools) {
   const {seen, step, open, submit, done, lists} = appTools(tools);
   const cluster = await startShop(tools, ["trips"], 3);
   await step("counts and lists cover the shards of other nodes, and name a frozen node", async () => {
-    await Promise.all(Array.from({length: 12}, (_, number) => cluster.ask("POST", `${stock}/TakeLater`, {item: `i${number}`})));
+    await Promise.all(
+      Array.from({length: 12}, (_, number) => cluster.ask("POST", `${stock}/TakeLater`, {item: `i${number}`})),
+    );
     await tools.enter(cluster, "alice", "actors?list=dead_letters");
     await lists("#lists b", ["12"]);
     await cluster.control("freeze", "n3");
@@ -147,35 +159,43 @@ export default async function (tools) {
     await compose("GetStock", {item: "pen"});
     await lists("dialog[open] pre", ["9007199254740993"]);
   });
-  await step("a count of dead letters leads to the letter with its key and reason, which runs once its data is corrected", async () => {
-    await send("TakeLater", {item: attack});
-    await counted("dead_letters", 1);
-    await noFaults("the overview of actors");
-    await snap("actors");
-    await fitsPhone();
-    await press("1", "[data-backlog=trips] .warn");
-    for (const part of [attack, "timer take", "The handler threw an exception."]) await seen("#backlog td", part);
-    expect(!(await has("img")), "the key became an element");
-    await noFaults("the dead letters");
-    await snap("dead-letters");
-    await fitsPhone();
-    await send("Restock", {item: attack, amount: 2});
-    await open(`Retry Take for ${attack} of stock`);
-    await submit();
-    await done("The dead letter was sent again.");
-    await counted("dead_letters", 0);
-    await press("Overview");
-    await compose("GetStock", {item: attack});
-    await lists("dialog[open] pre", ["1"]);
-  });
+  await step(
+    "a count of dead letters leads to the letter with its key and reason, which runs once its data is corrected",
+    async () => {
+      await send("TakeLater", {item: attack});
+      await counted("dead_letters", 1);
+      await noFaults("the overview of actors");
+      await snap("actors");
+      await fitsPhone();
+      await press("1", "[data-backlog=trips] .warn");
+      for (const part of [attack, "timer take", "The handler threw an exception."]) await seen("#backlog td", part);
+      expect(!(await has("img")), "the key became an element");
+      await noFaults("the dead letters");
+      await snap("dead-letters");
+      await fitsPhone();
+      await send("Restock", {item: attack, amount: 2});
+      await open(`Retry Take for ${attack} of stock`);
+      await submit();
+      await done("The dead letter was sent again.");
+      await counted("dead_letters", 0);
+      await press("Overview");
+      await compose("GetStock", {item: attack});
+      await lists("dialog[open] pre", ["1"]);
+    },
+  );
   await step("the dead letters of all shards come in pages, and are discarded singly or all at once", async () => {
     const items = Array.from({length: 70}, (_, number) => `i${number + 10}`);
     await Promise.all(items.map(item => send("TakeLater", {item})));
     await counted("dead_letters", 70);
     await show("actors?list=dead_letters");
     const found = [];
-    for (let more = true; more; ) {
-      await tools.until("another page", 30, last => ![undefined, last].includes(document.querySelector("#backlog td a")?.textContent), found[0]);
+    for (let more = true; more;) {
+      await tools.until(
+        "another page",
+        30,
+        last => ![undefined, last].includes(document.querySelector("#backlog td a")?.textContent),
+        found[0],
+      );
       found.unshift(...(await texts("#backlog td a")));
       more = await has("#backlog a", "Next page");
       if (more) await press("Next page");
@@ -208,8 +228,9 @@ export default async function (tools) {
   await step("a consumer shows its worker and its lag, skips an event, and is deleted", async () => {
     const lease = shard => `${stock}/lease?consumer=mailer&types=Restock&worker=w&shards=2&shard=${shard}&start=newest`;
     const epochs = await Promise.all([0, 1].map(async shard => (await cluster.ask("PUT", lease(shard))).epoch));
-    const leases = method => Promise.all(epochs.map((epoch, shard) => cluster.ask(method, `${lease(shard)}&epoch=${epoch}`)));
-    const worker = setInterval(() => leases("PUT"), 1000);
+    const leases = method =>
+      Promise.all(epochs.map((epoch, shard) => cluster.ask(method, `${lease(shard)}&epoch=${epoch}`)));
+    const worker = setInterval(() => leases("PUT").catch(console.log), 1000);
     try {
       await send("Restock", {item: "pen", amount: 1});
       await show("actors?list=consumers");

@@ -32,7 +32,9 @@ export function appTools({page, check, expect, until, untilSeen, untilGone, pres
   const closeDialogs = () =>
     until("the end of all dialogs", 30, () => {
       const ends = ["Give up", "Stop", "Cancel", "Close", "Dismiss"];
-      [...document.querySelectorAll("dialog[open] footer button, #notice button")].find(one => ends.includes(one.textContent))?.click();
+      [...document.querySelectorAll("dialog[open] footer button, #notice button")]
+        .find(one => ends.includes(one.textContent))
+        ?.click();
       return !document.querySelector("dialog");
     });
   return {
@@ -66,10 +68,15 @@ export function appTools({page, check, expect, until, untilSeen, untilGone, pres
         `${expected}`,
       ),
     inView: selector =>
-      until(`${selector} in view`, 30, s => {
-        const box = document.querySelector(s)?.getBoundingClientRect();
-        return box && box.top >= 0 && box.bottom <= innerHeight;
-      }, selector),
+      until(
+        `${selector} in view`,
+        30,
+        s => {
+          const box = document.querySelector(s)?.getBoundingClientRect();
+          return box && box.top >= 0 && box.bottom <= innerHeight;
+        },
+        selector,
+      ),
     /** A check in which the node may refuse requests. If it fails, its dialog is not left in the way of the next one. */
     step: (what, how) => refusing(() => check(what, how).then(closeDialogs)),
     /** Runs the steps, and fails if the node has forbidden one of the page's requests meanwhile. */
@@ -86,7 +93,8 @@ export function appTools({page, check, expect, until, untilSeen, untilGone, pres
         window.sent = [];
         window.fetch = async (path, options) => {
           const [, [status, text] = []] = Object.entries(all).find(([pattern]) => new RegExp(pattern).test(path)) ?? [];
-          if (status && options.method !== "GET") window.sent.push(`${options.method} ${path} ${options.body ?? ""}`.trim());
+          if (status && options.method !== "GET")
+            window.sent.push(`${options.method} ${path} ${options.body ?? ""}`.trim());
           return status ? new Response(text, {status}) : usual(path, options);
         };
       }, responses),

@@ -10,7 +10,8 @@ export default async function (tools) {
   const {seen, step, open, choose, submit, done, lists, texts, valueIn, inView, script, unforbidden} = appTools(tools);
   const cluster = await startShop(tools, ["shelves"]);
   const send = (message, body) => cluster.ask("POST", `${shelves}/${message}`, body);
-  const rowOf = async (name, key = "a") => (await cluster.ask("GET", `${shelves}/entity?key=${key}`)).rows.find(row => row.name === name);
+  const rowOf = async (name, key = "a") =>
+    (await cluster.ask("GET", `${shelves}/entity?key=${key}`)).rows.find(row => row.name === name);
   const shows = keys => lists("#entities tbody th", keys);
   await tools.enter(cluster, "alice", view);
 
@@ -55,20 +56,27 @@ export default async function (tools) {
   await send("Shelve", {shelf: "a", title: "Emma", place: -2});
   await send("Dust", {shelf: "a"});
 
-  await step("the keys of a prefix are listed in pages across shards, and a reload keeps the page and the entity", async () => {
-    await fill("[name=prefix]", "k");
-    await shows(numbered.slice(0, 25));
-    for (const [link, first] of [["Next page", 25], ["Next page", 50], ["Previous page", 25]]) {
-      await press(link, "#entities");
-      await shows(numbered.slice(first, first + 25));
-    }
-    await page.setViewport({width: 390, height: 600});
-    await press("k36", "#entities");
-    await inView("#entity h2");
-    await page.reload();
-    await lists("#entities tr[aria-current]", ["k36"]);
-    await seen("#entity th", "dusted");
-  });
+  await step(
+    "the keys of a prefix are listed in pages across shards, and a reload keeps the page and the entity",
+    async () => {
+      await fill("[name=prefix]", "k");
+      await shows(numbered.slice(0, 25));
+      for (const [link, first] of [
+        ["Next page", 25],
+        ["Next page", 50],
+        ["Previous page", 25],
+      ]) {
+        await press(link, "#entities");
+        await shows(numbered.slice(first, first + 25));
+      }
+      await page.setViewport({width: 390, height: 600});
+      await press("k36", "#entities");
+      await inView("#entity h2");
+      await page.reload();
+      await lists("#entities tr[aria-current]", ["k36"]);
+      await seen("#entity th", "dusted");
+    },
+  );
   await page.setViewport({width: 1440, height: 1000});
   await step("an entity's rows come in pages", async () => {
     await show(`${view}&key=many`);
@@ -102,7 +110,10 @@ export default async function (tools) {
     await submit({value: 40});
     await seen("dialog[open] .failed", "Not saved: the row has changed since you opened it.");
     await seen("dialog[open] pre", "2");
-    expect((await valueIn("value")) === "40" && (await rowOf("dusted")).value === 2, "the input or the other value is lost");
+    expect(
+      (await valueIn("value")) === "40" && (await rowOf("dusted")).value === 2,
+      "the input or the other value is lost",
+    );
     await noFaults("a correction's conflict");
     await press("Overwrite", "dialog[open]");
     await done("The row was corrected.");
@@ -169,8 +180,13 @@ export default async function (tools) {
     await open("Correct value -9007199254740993");
     await submit({value: (await valueIn("value")).replace("615", "613")});
     await done("The row was corrected.");
-    const [sent] = (await page.evaluate(() => window.sent)).map(text => text.replace(/\n */g, "").replaceAll(/(?<!\\)": /g, '":'));
-    expect(sent.endsWith(` {"name":"value","entry_base64":"AQ==","version":"01","value":${value.replace("615", "613")}}`), sent);
+    const [sent] = (await page.evaluate(() => window.sent)).map(text =>
+      text.replace(/\n */g, "").replaceAll(/(?<!\\)": /g, '":'),
+    );
+    expect(
+      sent.endsWith(` {"name":"value","entry_base64":"AQ==","version":"01","value":${value.replace("615", "613")}}`),
+      sent,
+    );
   });
   await step("a reader with one prefix sees its keys, and may only query them", () =>
     unforbidden(async () => {

@@ -20,13 +20,21 @@ export default async function (tools) {
   async function returns(...parts) {
     await submit();
     await seen("dialog[open] pre");
-    const response = await page.$eval("dialog[open] pre", pre => pre.textContent.replace(/\n */g, "").replaceAll('": ', '":'));
+    const response = await page.$eval("dialog[open] pre", pre =>
+      pre.textContent.replace(/\n */g, "").replaceAll('": ', '":'),
+    );
     for (const part of parts) expect(response.includes(part), `${part} is not in ${response}`);
   }
 
   await step("a form names each field and its type, and what is left alone keeps its default", async () => {
     await compose("kinds::Everything");
-    const labels = ["tiny int8", "larger uint64", "paint enum", "by_name map from string to kinds.Credit", "limit optional int32"];
+    const labels = [
+      "tiny int8",
+      "larger uint64",
+      "paint enum",
+      "by_name map from string to kinds.Credit",
+      "limit optional int32",
+    ];
     for (const label of labels) await seen("dialog[open] .part > div", label);
     await noFaults("a form with every kind of field");
     await fitsPhone();
@@ -37,9 +45,23 @@ export default async function (tools) {
     await type({large: "-9223372036854775807", larger: "18446744073709551615", real: "2.5e-3", text: `${attack}\n"`});
     await choose("paint", "red");
     for (const name of ["flag", "Set limit", "Set credit", "Set pair", "Set choice", "Set root"]) await tick(name);
-    for (const name of ["Remove numbers[0]", "Add to numbers", "Add to by_name", "Add to root.folders", "base64 for pair[1]"]) await inDialog(name);
+    for (const name of [
+      "Remove numbers[0]",
+      "Add to numbers",
+      "Add to by_name",
+      "Add to root.folders",
+      "base64 for pair[1]",
+    ])
+      await inDialog(name);
     await choose("type of choice", "3");
-    await type({"numbers[1]": 5, "by_name[0][0]": "a", "by_name[0][1].amount": 3, "pair[0]": 4, "pair[1]": "/w==", "choice.amount": 8});
+    await type({
+      "numbers[1]": 5,
+      "by_name[0][0]": "a",
+      "by_name[0][1].amount": 3,
+      "pair[0]": 4,
+      "pair[1]": "/w==",
+      "choice.amount": 8,
+    });
     await type({"root.folders[0].name": "inner"});
     await snap("form");
     await returns(
@@ -62,7 +84,12 @@ export default async function (tools) {
     await seen("dialog[open] .part > div", "at most one of mail, phone");
     for (const name of ["Add to children", "Add to totals", "Add to totals", "Add to extra"]) await inDialog(name);
     await type({larger: "18446744073709551614", real: "NaN", data: "AP8=", "children[0].phone": 5, delay: "1.5s"});
-    await type({"key of totals[0]": "__proto__", "totals[0]": "9007199254740993", "key of totals[1]": "__proto__", "totals[1]": 1});
+    await type({
+      "key of totals[0]": "__proto__",
+      "totals[0]": "9007199254740993",
+      "key of totals[1]": "__proto__",
+      "totals[1]": 1,
+    });
     expect((await problemOf("key of totals[1]")).includes("Another entry"), "two entries may have one key");
     await inDialog("Remove totals[1]");
     await type({"key of extra[0]": "a", "extra[0]": "[true]"});
@@ -87,7 +114,10 @@ export default async function (tools) {
     await type({larger: "18446744073709551615"});
     await inDialog("Edit as JSON");
     expect((await valueIn("message")).includes('"larger": 18446744073709551615'), "the JSON has lost digits");
-    for (const [message, problem] of [["{large", "not valid JSON"], ['{"root":{"folders":[{"nmae":"x"}]}}', "message.root.folders[0].nmae"]]) {
+    for (const [message, problem] of [
+      ["{large", "not valid JSON"],
+      ['{"root":{"folders":[{"nmae":"x"}]}}', "message.root.folders[0].nmae"],
+    ]) {
       await type({message});
       await inDialog("Edit as fields");
       await seen("dialog[open] .failed", problem);

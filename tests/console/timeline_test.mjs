@@ -49,8 +49,15 @@ export default async function (tools) {
     await script({"/runs": [200, `{"runs":[${run}],"next":null}`], "/(run|retry).key=%ff%26": [200, run]});
     await show("workflows?workflow=delivery&status=stopped");
     await press("\\xff&", "#runs");
-    const steps = ["ask Take", "task 1: half; task 3: \\xff", "won by candidate 3", "1 min 12 s", "has sent something else"];
-    for (const part of ["\\xff&", `Reason${attack}`, `ProblemIt throws: ${attack}`, "result = kept", ...steps]) await seen("#run", part);
+    const steps = [
+      "ask Take",
+      "task 1: half; task 3: \\xff",
+      "won by candidate 3",
+      "1 min 12 s",
+      "has sent something else",
+    ];
+    for (const part of ["\\xff&", `Reason${attack}`, `ProblemIt throws: ${attack}`, "result = kept", ...steps])
+      await seen("#run", part);
     const bars = await page.$$eval("#run .bar", all => all.map(({style}) => `${style.left}+${style.width}`).join(" "));
     expect(bars === "0%+0% 25%+50% 0%+0% 0%+100%", `the bars are ${bars}`);
     await page.click("#run .question summary");

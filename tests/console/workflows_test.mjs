@@ -9,7 +9,8 @@ export default async function (tools) {
   const {page, expect, has, press, show, untilGone, noFaults, fitsPhone, snap, attack} = tools;
   const {seen, step, open, choose, type, submit, done, input, valueIn, closeDialogs} = appTools(tools);
   const cluster = await startShop(tools);
-  const showRun = (workflow, key) => show(`workflows?workflow=${workflow}&keyspace=trips&run=${key}`).then(() => seen("#run h2", `${key} `));
+  const showRun = (workflow, key) =>
+    show(`workflows?workflow=${workflow}&keyspace=trips&run=${key}`).then(() => seen("#run h2", `${key} `));
   const start = trip => cluster.ask("POST", haggle, {trip});
   async function signal(kind, fields) {
     await open("Signal…", "#run");
@@ -148,6 +149,7 @@ export default async function (tools) {
   await step("a stopped run continues once its data is corrected, and shows its status text", async () => {
     await cluster.ask("POST", purchase, {order: "o1", item: "lamp"});
     await showRun("purchase", "o1");
+    await seen("#run h2", "stopped");
     await cluster.ask("POST", "/keyspaces/trips/actors/stock/Restock", {item: "lamp", amount: 1});
     await open("Retry…", "#run");
     await submit();
@@ -201,5 +203,7 @@ export default async function (tools) {
     await done("“cancelled”");
     // A schedule is not retained, so that its name is free at once.
     await seen("#runs", "No run matches.");
+    await press("Close", "#run");
+    await untilGone(30, "#run");
   });
 }

@@ -92,6 +92,7 @@ struct purchase {
   static std::string key(const Pay& pay) { return pay.order; }
 
   [[nodiscard]] std::string run(const Purchase& input, quorate::flow& flow) const {
+    flow.set_attribute("tenant", input.tenant);
     if (!input.item.empty())
       flow.ask<stock>("stock", Take{input.item}).value();
     flow.set_status("unpaid");
