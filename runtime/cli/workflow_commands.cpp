@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The subcommands that list, show and control the runs of workflows.
-#include "runtime/cli/doctor/cluster_survey.hpp"
+#include "actors/wording.hpp"
 #include "runtime/cli/command.hpp"
-#include "runtime/cli/requests/keyspace_info.hpp"
+#include "runtime/cli/doctor/cluster_survey.hpp"
 #include "runtime/cli/output.hpp"
+#include "runtime/cli/requests/keyspace_info.hpp"
+#include "runtime/cli/run_filter_options.hpp"
 #include "runtime/cli/verbs.hpp"
 #include "runtime/cli/workflow_runs.hpp"
 
@@ -37,13 +39,14 @@ void print_runs(const invocation& args, const std::vector<nlohmann::json>& runs)
 
 int run_workflow_list(const invocation& args) {
   if (args.has("workflow")) {
-    print_runs(args, fetch_runs(workflow_settings(args), args.segment("workflow"),
-                                {{"status", args.text("--status")}, {"prefix", args.text("--prefix")}},
+    auto filter = run_filter_of(args);
+    filter.emplace_back("order", args.text("--order"));
+    print_runs(args, fetch_runs(workflow_settings(args), args.segment("workflow"), std::move(filter),
                                 args.has("--limit") ? args.number("--limit") : UINT64_MAX));
     return done;
   }
-  if (args.has("--status") || args.has("--prefix") || args.has("--limit"))
-    throw std::invalid_argument{"--status, --prefix and --limit select runs: name a workflow"};
+  if (!run_filter_of(args).empty() || args.has("--order") || args.has("--limit"))
+    throw std::invalid_argument{"these options select runs: name a workflow"};
   const auto page = fetch_workflows(args.settings());
   table rows{{"WORKFLOW", "KEYSPACE", "VERSION", "INPUT", "SIGNALS", "RESULT"}};
   for (const auto& workflow : list_of(page, "workflows"))
@@ -52,6 +55,18 @@ int run_workflow_list(const invocation& args) {
                     list_of(workflow, "signals").empty() ? "-" : joined(workflow, "signals"),
                     text_or_dash(workflow, "result")});
   print_listing(args.as_json(), page.dump(), rows);
+  return done;
+}
+
+int run_workflow_count(const invocation& args) {
+  const auto query = parameters(run_filter_of(args));
+  const auto response = ask_workflow(args, workflow_settings(args), {"GET", "/count" + query});
+  const auto counted = nlohmann::ordered_json::parse(response.body);
+  table rows{{"STATUS", "RUNS"}};
+  for (const auto& [status, count] : counted.at("statuses").items())
+    rows.push_back({status, count.dump()});
+  rows.push_back({"all", counted.at("count").dump()});
+  print_listing(args.as_json(), response.body, rows);
   return done;
 }
 
@@ -99,8 +114,8 @@ int run_workflow_show(const invocation& args) {
   const auto run = parse_object(response.body);
   table fields{{"FIELD", "VALUE"}, {"key", text_of(run, "key")}};
   for (const auto* name :
-       {"status", "status_text", "status_value", "reason", "problem", "trace", "version", "input", "result",
-        "restarts", "waiting_signals", "waiting_callers", "cancel_requested"})
+       {"status", "status_text", "status_value", "attributes", "reason", "problem", "trace", "version",
+        "input", "result", "restarts", "waiting_signals", "waiting_callers", "cancel_requested"})
     if (run.contains(name))
       fields.push_back({name, text_of(run, name)});
   fields.push_back({"started", time_field_text(run, "started_ms")});
@@ -132,8 +147,9 @@ nlohmann::json send_run_control(const invocation& args, const common& settings, 
 std::vector<nlohmann::json> control_runs(const invocation& args, const std::string& default_statuses) {
   if (args.has("key") == args.has("--all"))
     throw std::invalid_argument{"give either the key of a run or --all"};
-  if (args.has("key") && (args.has("--status") || args.has("--prefix")))
-    throw std::invalid_argument{"--status and --prefix select runs for --all"};
+  auto filter = run_filter_of(args);
+  if (args.has("key") && !filter.empty())
+    throw std::invalid_argument{"--status, --prefix, --attribute and times select runs for --all"};
   // An unset variable of a script must not select every run.
   if (args.has("--status") && args.text("--status").empty())
     throw std::invalid_argument{"--status needs at least one status"};
@@ -144,9 +160,9 @@ std::vector<nlohmann::json> control_runs(const invocation& args, const std::stri
   if (args.has("key")) {
     runs.push_back(send_run_control(args, settings, args.text("key")));
   } else {
-    const auto statuses = args.has("--status") ? args.text("--status") : default_statuses;
-    for (const auto& listed : fetch_runs(settings, args.segment("workflow"),
-                                         {{"status", statuses}, {"prefix", args.text("--prefix")}})) {
+    if (!args.has("--status"))
+      filter.emplace_back("status", default_statuses);
+    for (const auto& listed : fetch_runs(settings, args.segment("workflow"), std::move(filter))) {
       const auto key = text_of(listed, "key");
       try {
         runs.push_back(send_run_control(args, settings, key));
@@ -218,38 +234,40 @@ void add_workflow_commands(command& root) {
   const auto name = text_value("workflow", "Name of the workflow");
   const auto key = text_value("key", "Key of the run");
   const auto reason = text_value("--reason", "Text that is stored with the run");
-  const auto status = text_value("--status", "Only runs with one of these comma-separated statuses")
-                          .suggest("running stopped completed failed cancelled terminated");
-  const auto prefix = text_value("--prefix", "Only runs whose key begins with this");
   auto& group =
       root.add("workflow", "Start, inspect and control the runs of workflows", "quorate workflow list")
           .with_details(
               "These commands use the keyspace of the workflow's class, unless --keyspace names another.");
-  group.add_data("list", "List the workflows, or the runs of one",
-                 "quorate workflow list checkout --status=stopped",
-                 {name, status, prefix, number_value("--limit", "Print at most this many runs").between(1)},
-                 run_workflow_list);
+  add_run_filter(group.add_data(
+      "list", "List the workflows, or the runs of one", "quorate workflow list checkout --status=stopped",
+      {name,
+       text_value("--order", "Order runs by key, or by a time with the latest first")
+           .one_of("key started ended"),
+       number_value("--limit", "Print at most this many runs").between(1)},
+      run_workflow_list));
+  add_run_filter(group.add_data("count", "Count runs by their status",
+                                "quorate workflow count checkout --started-from=24h", {name.required()},
+                                run_workflow_count));
   group.add_data("show", "Print a run and its steps", "quorate workflow show checkout o1",
                  {name.required(), key.required(),
                   flag("--details", "Also print the steps' messages and an exception's text")},
                  run_workflow_show);
   add_workflow_message_commands(group);
-  group.add_data("cancel", "Ask a run to undo its work and end", "quorate workflow cancel checkout o1",
-                 {name.required(), key, flag("--all", "Cancel every unfinished run"), status, prefix, reason},
-                 run_workflow_end);
-  group.add_data(
+  add_run_filter(group.add_data(
+      "cancel", "Ask a run to undo its work and end", "quorate workflow cancel checkout o1",
+      {name.required(), key, flag("--all", "Cancel every unfinished run"), reason}, run_workflow_end));
+  add_run_filter(group.add_data(
       "retry", "Continue stopped runs", "quorate workflow retry checkout --all",
-      {name.required(), key, flag("--all", "Retry every stopped run"), status, prefix,
+      {name.required(), key, flag("--all", "Retry every stopped run"),
        flag("--resend", "Also repeat the open questions and tasks, which may take effect twice"),
        flag("--accept-changes", "Keep the results of recorded steps that now send other messages")},
-      run_workflow_retry);
-  group.add_data(
+      run_workflow_retry));
+  add_run_filter(group.add_data(
       "terminate", "End a run at once, without undoing its work", "quorate workflow terminate checkout o1",
-      {name.required(), key, flag("--all", "Terminate every unfinished run"), status, prefix, reason},
-      run_workflow_end);
-  group.add_data(
+      {name.required(), key, flag("--all", "Terminate every unfinished run"), reason}, run_workflow_end));
+  add_run_filter(group.add_data(
       "erase", "Erase an ended run, so that its key can start again", "quorate workflow erase checkout o1",
-      {name.required(), key, flag("--all", "Erase every ended run"), status, prefix}, run_workflow_erase);
+      {name.required(), key, flag("--all", "Erase every ended run")}, run_workflow_erase));
   group.add_data(
       "check", "List the unfinished runs that the answering nodes' program cannot replay",
       "quorate workflow check checkout",

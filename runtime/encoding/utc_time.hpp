@@ -18,5 +18,8 @@ using utc_milliseconds = std::chrono::sys_time<std::chrono::milliseconds>;
 
 /// Reads "2027-01-05T06:00:00", and ignores what follows it.
 [[nodiscard]] std::optional<std::chrono::sys_seconds> parse_utc(const std::string& text);
+/// Reads a time of RFC 3339, such as "2027-01-05T07:00:00.5+01:00". It may end after the date, the minutes or the seconds, and is in UTC
+/// without an offset.
+[[nodiscard]] std::optional<utc_milliseconds> parse_date_and_time(std::string text);
 
 }  // namespace quorate::encoding

@@ -81,7 +81,7 @@ class WorkflowCase(unittest.TestCase):
         return serving(workflow or self.client().workflow("trip"), "GetQuote", handler, **options)
 
 
-class HttpTest(WorkflowCase):
+class HttpCase(WorkflowCase):
     def call(self, method, target, body=None, status=200, token=None):
         """Returns the body, after validating it against the OpenAPI document."""
         route = route_of(target)
@@ -93,6 +93,8 @@ class HttpTest(WorkflowCase):
         self.assertEqual(response.status, status, (method, target, value))
         return value
 
+
+class HttpTest(HttpCase):
     def test_a_run_is_started_signalled_served_and_awaited(self):
         self.open()
         self.assertIn("trip", [one["name"] for one in self.call("GET", "/workflows")["workflows"]])
