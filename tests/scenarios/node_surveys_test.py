@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """GET /doctor and all_nodes=true, for which one node asks the others."""
 import contextlib
+import http.client
 import http.server
 import json
 import re
@@ -130,6 +131,13 @@ class RunsTest(WorkflowCase):
         wait_until("one shard here", lambda: len(shards("")) == 1)
         self.assertEqual(shards("?all_nodes=true"), [0, 1])
 
+    def test_a_finding_names_its_queue(self) -> None:
+        self.open()
+        self.confirmed("t", 1)
+        [finding] = wait_until("the finding", lambda: findings(json.loads(
+            self.cluster.cli("doctor", "--json", "--actor-delay-max=1ms").stdout), "workflow_tasks"))
+        self.assertEqual((finding["workflow"], finding["queue"]), ("trip", "GetQuote"))
+
 
 class ProgramsTest(FaultCase):
     def test_an_embedded_node_lists_and_ends_the_suspension_of_another(self) -> None:
@@ -156,3 +164,13 @@ class ProgramsTest(FaultCase):
         wait_until("the relay", lambda: not self.node.ok(
             "POST", "/programs/resume?all_nodes=true").json()["silent_nodes"])
         wait_until("the query to run", lambda: call(other, PLAIN, "Ask", how="none").status == 200)
+
+    def test_an_abort_reaches_the_other_nodes_before_it_ends_this_one(self) -> None:
+        self.open()
+        with ThreadPoolExecutor(1) as pool:
+            pool.submit(self.stall, PLAIN)
+            wait_until("the calls", lambda: len(self.findings("hanging_handler")) == 3)
+            with contextlib.suppress(OSError, http.client.HTTPException):
+                self.node.request("POST", "/programs/abort?all_nodes=true")
+            self.await_restarts(3)
+        self.check_totals(PLAIN, 5)
