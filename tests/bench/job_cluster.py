@@ -22,8 +22,8 @@ WORKFLOW = "/keyspaces/jobs/workflows/job"
 OFFERS_OPEN_MAX = 20_000
 
 
-def keyspace_setting(shards: int) -> str:
-    return f'keyspaces = [{{ name = "jobs", shards = {shards}, machine = "services" }}]'
+def keyspace_setting(shards: int, replicas: int = 3) -> str:
+    return f'keyspaces = [{{ name = "jobs", shards = {shards}, replicas = {replicas}, machine = "services" }}]'
 
 
 def peer_addresses(nodes: list[Node]) -> str:
@@ -39,7 +39,7 @@ class Beginning(NamedTuple):
 
 
 class JobCluster:
-    """Three running nodes with the workflow `job`, and its workers."""
+    """Running nodes with the workflow `job`, and its workers."""
 
     def __init__(self, cluster: Cluster, program: Path) -> None:
         self.cluster = cluster
@@ -117,8 +117,10 @@ class JobCluster:
 
 
 @contextlib.contextmanager
-def job_cluster(protocol: str, shards: int = 3, program: Path = PROGRAM) -> Iterator[JobCluster]:
-    with Cluster(3, protocol, keyspace_setting(shards), tls=False, product_timeouts=True) as cluster:
+def job_cluster(protocol: str, shards: int = 3, program: Path = PROGRAM,
+                nodes: int = 3) -> Iterator[JobCluster]:
+    keyspace = keyspace_setting(shards, nodes)
+    with Cluster(nodes, protocol, keyspace, tls=False, product_timeouts=True) as cluster:
         for node in cluster.start(program=program):
             node.wait_until_stable("jobs")
             wait_until("the workflow", lambda: node.request("GET", f"{WORKFLOW}/runs").status == 200)

@@ -13,6 +13,7 @@ from crashes import crashes
 from inspection import entities, traces
 from quiet_streams import streams
 from releases import releases
+from run_search import search
 from tables import ROOT, Report, progress
 from task_queues import QUEUE_PARTS, RELEASE
 
@@ -145,8 +146,9 @@ PARTS = {part.__name__: part for part in (handle, streams, messages, timers, wai
 PARTS |= {part.__name__: part for part in (checkout, steps, latency, entities, traces, releases)}
 PARTS |= {part.__name__: part for part in (confirmation, crashes)}
 # The parts that fill each table of the manual.
-TABLES = {"actors": [name for name in PARTS if name != "handle"], "queues": list(QUEUE_PARTS)}
-PARTS |= QUEUE_PARTS
+TABLES = {"actors": [name for name in PARTS if name != "handle"], "queues": list(QUEUE_PARTS),
+          "search": ["search"]}
+PARTS |= QUEUE_PARTS | {"search": search}
 
 
 def main() -> int:
@@ -154,7 +156,7 @@ def main() -> int:
     parser.add_argument("--smoke", action="store_true", help="use small sizes")
     parser.add_argument("--protocol", default="mencius")
     parser.add_argument("--only", default=",".join(PARTS),
-                        help="parts to run, or the tables actors and queues (default: %(default)s)")
+                        help="parts to run, or the tables actors, queues and search (default: %(default)s)")
     parser.add_argument("--baseline", metavar="COMMIT|PREFIX",
                         help=f"of the part tasks: a commit or an installed Quorate (default: {RELEASE})")
     parser.add_argument("--update-docs", action="store_true",

@@ -48,12 +48,19 @@ Options in_group([[maybe_unused]] const std::string& group) {
   return options;
 }
 
+/// Nor has it attributes.
+void set_tenant([[maybe_unused]] auto& flow, [[maybe_unused]] const std::string& tenant) {
+  if constexpr (requires { flow.set_attribute("", ""); })
+    flow.set_attribute("tenant", tenant);
+}
+
 /// Returns the sum of its tasks' results, each of which is 1.
 struct job {
   static constexpr std::string_view keyspace = "jobs";
   static std::string key(const Job& input) { return input.run; }
 
   [[nodiscard]] std::int64_t run(const Job& input, quorate::flow& flow) const {
+    set_tenant(flow, input.tenant);
     const std::vector<Work> tasks(static_cast<std::size_t>(input.width), {input.run, input.ms});
     std::int64_t sum = 0;
     for (std::int64_t step = 0; step < input.steps; ++step)
