@@ -10,6 +10,7 @@
 #include <array>
 #include <cctype>
 #include <chrono>
+#include <ranges>
 
 namespace quorate::cli {
 
@@ -51,8 +52,9 @@ std::uint64_t time_ms_of(const std::string& option, const std::string& text) {
 
 void add_run_filter(command& to) {
   to.accepts.push_back(text_value("--status", "Only runs with one of these comma-separated statuses")
-                           .suggest("running stopped completed failed cancelled terminated"));
-  to.accepts.push_back(text_value("--prefix", "Only runs whose key begins with this"));
+                           .suggest("running stopped completed failed cancelled terminated")
+                           .repeated());
+  to.accepts.push_back(text_value("--prefix", "Only runs whose key begins with this").repeated());
   to.accepts.push_back(text_value("--attribute", "Only runs with this attribute, as NAME=VALUE").repeated());
   for (const auto& option : time_options)
     to.accepts.push_back(text_value(option.name, option.help));
@@ -60,9 +62,14 @@ void add_run_filter(command& to) {
 
 std::vector<std::pair<std::string, std::string>> run_filter_of(const invocation& args) {
   std::vector<std::pair<std::string, std::string>> filter;
-  for (const std::string name : {"status", "prefix"})
-    if (args.has("--" + name))
-      filter.emplace_back(name, args.text("--" + name));
+  if (args.has("--status"))
+    filter.emplace_back("status",
+                        args.list("--status") | std::views::join_with(',') | std::ranges::to<std::string>());
+  // The last one would win silently.
+  if (args.list("--prefix").size() > 1)
+    throw std::invalid_argument{"--prefix must be given at most once"};
+  if (args.has("--prefix"))
+    filter.emplace_back("prefix", args.text("--prefix"));
   for (const auto& text : args.list("--attribute")) {
     const auto equals = text.find('=');
     if (equals == 0 || equals >= text.size() - 1 || text.empty())

@@ -151,7 +151,7 @@ std::vector<nlohmann::json> control_runs(const invocation& args, const std::stri
   if (args.has("key") && !filter.empty())
     throw std::invalid_argument{"--status, --prefix, --attribute and times select runs for --all"};
   // An unset variable of a script must not select every run.
-  if (args.has("--status") && args.text("--status").empty())
+  if (std::ranges::contains(args.list("--status"), ""))
     throw std::invalid_argument{"--status needs at least one status"};
   if (args.has("--prefix") && args.text("--prefix").empty())
     throw std::invalid_argument{"--prefix is empty; leave it out to select the runs of all keys"};
@@ -174,6 +174,8 @@ std::vector<nlohmann::json> control_runs(const invocation& args, const std::stri
       }
     }
   }
+  if (runs.empty())
+    print_note("no run was changed");
   print_runs(args, runs);
   return runs;
 }

@@ -25,7 +25,7 @@ std::optional<utc_milliseconds> parse_date_and_time(std::string text) {
   std::ranges::replace(text, ' ', 'T');
   if (text.ends_with('Z'))
     text.pop_back();
-  for (const auto* pattern : {"%F", "%FT%R", "%FT%T", "%FT%R%Ez", "%FT%T%Ez"}) {
+  for (const auto* pattern : {"%F", "%FT%R", "%FT%T", "%FT%R%Ez", "%FT%T%Ez", "%FT%R%z", "%FT%T%z"}) {
     std::istringstream in{text};
     if (std::chrono::sys_time<std::chrono::microseconds> time;
         in >> std::chrono::parse(pattern, time) && in.peek() == std::char_traits<char>::eof())

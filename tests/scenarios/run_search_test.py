@@ -67,10 +67,12 @@ class SearchTest(HttpCase):
         acme = "--attribute=tenant_id=" + TENANTS["a"]
         self.assertEqual(listed(acme, "--status=running", "--order=started", "--limit=2"), ["a2", "a4"])
         elsewhere = self.start_of("a4").astimezone(datetime.timezone(datetime.timedelta(hours=-5)))
-        for text in elsewhere.isoformat(), f"{self.start_of('a4'):%F %T.%f}Z":
+        for text in elsewhere.isoformat(), f"{elsewhere:%FT%T.%f%z}", f"{self.start_of('a4'):%F %T.%f}Z":
             self.assertEqual(listed("--started-from", text), ["b2", "a2", "a4"])
         self.assertEqual(listed("--ended-from=1d", "--started-from=2001-02-03"), ["b2", "a1", "b1"])
         self.assertEqual(listed("--started-before=2h"), [])
+        self.assertEqual(listed("--status=running", "--status=completed", "--prefix=b"), ["b1", "b2", "b3"])
+        self.cli("workflow", "cancel", "batch", "--all", "--prefix=a", "--prefix=b", code=2)
         self.assertRegex(self.cli("workflow", "count", "batch", acme), r"running\s+3\n(.*\n)*all\s+4\n")
         for wrong in "--started-from=5", "--ended-from=2027-13-01", "--ended-from=", "--attribute=tenant_id=":
             self.assertIn(wrong.partition("=")[0] + " must be",
@@ -89,8 +91,11 @@ class SearchTest(HttpCase):
         while start is not None:
             page = self.call("GET", f"{BATCH}/runs?order=started&limit=1&from={start}", token=token)
             listed, start = listed + [run["key"] for run in page["runs"]], page["next"]
-            self.assertRegex(bytes.fromhex(start or "")[-2:], rb"^(a.|)$")
+            self.assertRegex(bytes.fromhex((start or "")[-4:]), rb"^(a.|)$")
         self.assertEqual(listed, ["b2", "a2", "a4", "a1", "a3"])
+        cursor = self.call("GET", BATCH + "/runs?order=started&limit=1")["next"]
+        for query in "from=" + cursor, "order=ended&from=" + cursor, "order=started&from=6131":
+            self.call("GET", f"{BATCH}/runs?{query}", status=400)
         for query, count in ("", 5), ("attribute.tenant_id=beta", 1), ("ended_from_ms=0", 2):
             self.assertEqual(self.call("GET", f"{BATCH}/count?{query}", token=token)["count"], count)
         self.call("GET", BATCH + "/count?prefix=b1", status=403, token=token)

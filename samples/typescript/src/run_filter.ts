@@ -31,17 +31,29 @@ export interface RunCounts {
   statuses: Record<RunStatus, number>;
 }
 
-export function queryOf(filter: RunFilter): Query {
-  const query: Query = { status: filter.status && [filter.status].flat().join(), prefix: filter.prefix };
-  for (const [name, value] of Object.entries<string | undefined>(filter.attributes ?? {})) {
-    // Leaving the condition out would select the runs of every tenant.
+const CONDITIONS = ["status", "prefix", "attributes", "started", "ended"];
+const OPTIONS = ["order", "limit", "signal", "traceparent", "tracestate"];
+
+/** Node.js runs TypeScript without checking it, and a condition that is ignored would select more runs. */
+function checked<Value extends object>(what: string, value: Value, names?: string[]): Value {
+  if (![Object.prototype, null].includes(Object.getPrototypeOf(value)))
+    throw new TypeError(`${what} must be a plain object.`);
+  const unknown = Object.keys(value).find((name) => names && !names.includes(name));
+  if (unknown !== undefined) throw new TypeError(`${what} takes ${names?.join(", ")}, and no "${unknown}".`);
+  return value;
+}
+
+export function queryOf(search: RunSearch): Query {
+  const { status, prefix, attributes = {}, limit = 0 } = checked("A search", search, [...CONDITIONS, ...OPTIONS]);
+  if (status?.length === 0) throw new TypeError("The status is empty; leave it out to select all.");
+  if (!(limit >= 0)) throw new TypeError("The limit must be a number from 0 on.");
+  const query: Query = { status: status && [status].flat().join(), prefix };
+  for (const [name, value] of Object.entries<string | undefined>(checked("attributes", attributes))) {
     if (value == null) throw new TypeError(`The attribute "${name}" must have a value.`);
     query[`attribute.${name}`] = value;
   }
   for (const name of ["started", "ended"] as const) {
-    const range = filter[name] ?? {};
-    if (Object.getPrototypeOf(range) !== Object.prototype)
-      throw new TypeError(`"${name}" must be an object with "from", "before" or both.`);
+    const range = checked(name, search[name] ?? {}, ["from", "before"]);
     query[`${name}_from_ms`] = range.from?.valueOf();
     query[`${name}_before_ms`] = range.before?.valueOf();
   }

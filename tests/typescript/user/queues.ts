@@ -16,7 +16,9 @@ test("a worker gets only its queue's tasks, by priority and however large", asyn
   const newest = await Array.fromAsync(batch.runs({ started: { from: new Date(0) }, limit: 2 }));
   assert.deepEqual(newest.map(({ attributes }) => attributes), [{ tenant_id: "zenith" }, { tenant_id: "acme" }]);
   assert.equal((await batch.countRuns({ attributes: { tenant_id: "acme" } })).statuses.running, 1);
-  await assert.rejects(batch.countRuns({ attributes: { tenant_id: undefined as never } }), TypeError);
+  const mistakes = [{ statuses: ["failed"] }, { status: [] }, { started: { to: 1 } }, { started: new Date() }];
+  for (const wrong of [...mistakes, { attributes: new Map() }, { attributes: { tenant_id: undefined } }])
+    await assert.rejects(batch.countRuns(wrong as never), TypeError);
 
   const seen: unknown[] = [];
   const controller = new AbortController();

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "runtime/ports/http/pages/run_json.hpp"
 
-#include "runtime/encoding/hex.hpp"
 #include "runtime/framework/queues/queue_requests.hpp"
 #include "runtime/framework/replicated/codec/json_codec.hpp"
 #include "runtime/framework/replicated/trace_link.hpp"
@@ -202,13 +201,6 @@ void append_run(std::string& out, std::string_view workflow, const workflow_wire
     out += ']';
   }
   out += '}';
-}
-
-void append_run_page(std::string& out, std::string_view workflow, const workflow_wire::Listing& page) {
-  out += R"({"runs":[)";
-  for (const auto* separator = ""; const auto& report : page.runs())
-    append_run(out += std::exchange(separator, ","), workflow, report);
-  out += R"(],"next":)" + (page.has_next() ? '"' + encoding::to_hex(page.next()) + '"' : "null") + '}';
 }
 
 void append_run_counts(std::string& out, const workflow_wire::Listing& counted) {

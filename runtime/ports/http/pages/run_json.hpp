@@ -14,7 +14,6 @@ void append_stored_value(std::string& out, std::string_view name, const std::str
                          std::string_view bytes);
 /// Appends an object with the run's state, and its input and steps if the report has them.
 void append_run(std::string& out, std::string_view workflow, const workflow_wire::Report& report);
-void append_run_page(std::string& out, std::string_view workflow, const workflow_wire::Listing& page);
 void append_run_counts(std::string& out, const workflow_wire::Listing& counted);
 /// Appends an object with the status, and the result or the reason.
 void append_run_end(std::string& out, const workflow_wire::Ended& ended);

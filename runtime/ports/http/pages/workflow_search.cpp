@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The routes that list and count the runs of a workflow.
+#include "runtime/encoding/hex.hpp"
 #include "runtime/encoding/number.hpp"
 #include "runtime/framework/effects/run_search.hpp"
 #include "runtime/machines/actor_machine.hpp"
@@ -8,7 +9,6 @@
 #include "runtime/ports/http/json_text.hpp"
 #include "runtime/ports/http/pages/kv_json.hpp"
 #include "runtime/ports/http/pages/pages.hpp"
-#include "runtime/ports/http/pages/paging.hpp"
 #include "runtime/ports/http/pages/run_json.hpp"
 #include "runtime/ports/http/pages/workflow_calls.hpp"
 #include "runtime/shards/shard_scope.hpp"
@@ -23,6 +23,13 @@ namespace quorate::pages {
 namespace {
 
 using workflow_wire::List;
+
+constexpr std::array<std::string_view, List::Order_ARRAYSIZE> run_order_names{"key", "started", "ended"};
+
+/// What a cursor begins with, so that one of another order is refused.
+std::string cursor_tag(List::Order order) {
+  return order == List::KEY ? "" : std::string{run_order_names.at(order)} + '-';
+}
 
 /// Limits the list to the keys with the prefix that the user may read. If there is none, the list asks for the whole
 /// prefix, which the node then refuses.
@@ -46,7 +53,7 @@ void add_readable_ranges(workflow_wire::List& list, const page_request& asked, c
     add(first, end);
 }
 
-// Each of the next three reads some parameters, and returns what is wrong with them.
+// Each of the next four reads some parameters, and returns what is wrong with them.
 
 std::optional<std::string> read_statuses(const http_query& query, List& list) {
   const auto* statuses = query.find("status");
@@ -81,14 +88,35 @@ std::optional<std::string> read_times(const http_query& query, const std::string
 }
 
 std::optional<std::string> read_order(const http_query& query, List& list) {
-  constexpr std::array<std::string_view, List::Order_ARRAYSIZE> names{"key", "started", "ended"};
   const auto* name = query.find("order");
   const auto index = name == nullptr ? std::ptrdiff_t{default_run_order(list)}
-                                     : std::ranges::find(names, *name) - names.begin();
+                                     : std::ranges::find(run_order_names, *name) - run_order_names.begin();
   if (index == List::Order_ARRAYSIZE)
     return "Unknown order " + in_quotes(*name) + "; use key, started or ended.";
   list.set_order(static_cast<List::Order>(index));
   return std::nullopt;
+}
+
+/// \pre the list has its order
+std::optional<std::string> read_cursor(const http_query& query, List& list) {
+  const auto* text = query.find("from");
+  if (text == nullptr || text->empty())
+    return std::nullopt;
+  const auto tag = cursor_tag(list.order());
+  auto position = text->starts_with(tag) ? encoding::from_hex(text->substr(tag.size())) : std::nullopt;
+  if (!position)
+    return R"(The parameter "from" must be the field "next" of the previous page, in the same order.)";
+  list.set_from(std::move(*position));
+  return std::nullopt;
+}
+
+void append_run_page(std::string& out, std::string_view workflow, List::Order order,
+                     const workflow_wire::Listing& page) {
+  out += R"({"runs":[)";
+  for (const auto* separator = ""; const auto& report : page.runs())
+    append_run(out += std::exchange(separator, ","), workflow, report);
+  out += R"(],"next":)";
+  out += (page.has_next() ? '"' + cursor_tag(order) + encoding::to_hex(page.next()) + '"' : "null") + '}';
 }
 
 /// Connects a search to the rounds of a request.
@@ -121,7 +149,7 @@ public:
     if (search_.query().counts())
       append_run_counts(response.body, search_.result());
     else
-      append_run_page(response.body, workflow_, search_.result());
+      append_run_page(response.body, workflow_, search_.query().order(), search_.result());
     return response;
   }
 
@@ -137,17 +165,18 @@ page_result search_runs(const page_request& asked, const edge_backend& node, boo
   if (auto refusal = refuse_workflow(asked.name, node))
     return std::move(*refusal);
   List list;
-  if (auto wrong = read_paging(asked.query, limits::listed_runs_max, list))
-    return std::move(*wrong);
+  std::uint64_t limit = 100;
   std::uint64_t task_waited_ms = 0;
   auto check = false;
   for (const auto& wrong :
        {read_statuses(asked.query, list), read_times(asked.query, "started", *list.mutable_started()),
         read_times(asked.query, "ended", *list.mutable_ended()), read_order(asked.query, list),
+        read_cursor(asked.query, list), asked.query.read("limit", 1, limits::listed_runs_max, limit),
         asked.query.read_flag("check", check),
         asked.query.read("task_waited_ms", 1, INT64_MAX, task_waited_ms)})
     if (wrong)
       return bad_parameter(*wrong);
+  list.set_limit(static_cast<std::uint32_t>(limit));
   list.set_check(check);
   list.set_task_waited_ms(task_waited_ms);
   list.set_counts(counts);
