@@ -15,15 +15,17 @@ import {useLoaded} from "./loading.js";
  *   returns false if the item needed no change
  */
 
-/** @param {{find: Bulk<unknown>["find"], effect: Bulk<unknown>["effect"], shown: {items?: unknown[]}}} props */
+/** @param {{find: Bulk<unknown>["find"], effect: Bulk<unknown>["effect"], shown: {items?: unknown[], isBusy?: boolean}}} props */
 function Count({find, effect, shown}) {
   const {data, failed} = useLoaded(async read => {
     const items = [];
     for await (const item of find(read)) items.push(item);
     return items;
   }, []);
-  shown.items = data;
-  return html`<p data-count=${data?.length}>${data ? effect(data.length) : "Counting…"}</p><${Failed} text=${failed} />`;
+  // The list stays as it was confirmed while the dialog works through it.
+  if (!shown.isBusy) shown.items = data;
+  const count = shown.items?.length;
+  return html`<p data-count=${count}>${count === undefined ? "Counting…" : effect(count)}</p><${Failed} text=${failed} />`;
 }
 
 /**
@@ -32,7 +34,7 @@ function Count({find, effect, shown}) {
  * @returns {import("./dialogs.js").Dialog}
  */
 export function bulkDialog({find, effect, describe, change, children, ...dialog}) {
-  /** @type {{items?: T[]}} */
+  /** @type {{items?: T[], isBusy?: boolean}} */
   const shown = {};
   return {
     ...dialog,
@@ -40,7 +42,10 @@ export function bulkDialog({find, effect, describe, change, children, ...dialog}
     async run(form, request) {
       const {items} = shown;
       if (!items) throw new Error("Nothing was changed, because the count was not known yet.");
-      return request.forEach({items, total: items.length, describe}, item => change(item, request, form));
+      shown.isBusy = true;
+      return request
+        .forEach({items, total: items.length, describe}, item => change(item, request, form))
+        .finally(() => (shown.isBusy = false));
     },
   };
 }

@@ -33,4 +33,4 @@ export const sumOf = (items, count) => items.reduce((total, item) => total + cou
 
 /** @param {{nodes?: string[]}} props */
 export const SilentNodes = ({nodes = []}) =>
-  nodes.length > 0 && html`<p class="warn" data-silent>${listed(nodes)} did not respond, so the counts may be too low.</p>`;
+  nodes.length > 0 && html`<p class="warn" data-silent>${listed(nodes)} did not respond, so counts of trouble, such as dead letters or overdue tasks, may be too low.</p>`;

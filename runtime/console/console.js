@@ -99,7 +99,7 @@ function Banner({node = location.host, silent, failed}) {
   if (failed) return html`<p id="banner" class="banner" role="alert">${node} returned no new data: ${failed}</p>`;
   if (!showsLocalReads()) return null;
   return html`<p id="banner" class="banner warn" role="alert">
-    There is no majority. The data is from the copy at ${node}, and may be stale.
+    There is no majority. Any data shown is from the copy at ${node}, and may be stale.
   </p>`;
 }
 
@@ -144,7 +144,7 @@ function Console({user: {data: me, code, failed}}) {
   return html`
     <header class="top">
       <h1>${view.cluster?.name ?? "Quorate"}</h1>
-      <nav aria-label="Pages">${tabs.filter(({offered}) => offered).map(link)}</nav>
+      <nav aria-label="Pages">${tabs.filter(({offered}) => offered ?? (actors.failed || workflows.failed)).map(link)}</nav>
       <p>
         ${me.judged ? me.principal.replace("user/", "") : "open access"}
         ${loggedIn() && html` <${Quiet} act=${leave}>Log out<//>`}

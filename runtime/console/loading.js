@@ -26,7 +26,7 @@ export function reloadAll() {
   for (const loader of loaders) loader.load();
 }
 
-/** Whether some data on the page is from this node's copy, because no majority was reachable. */
+/** Whether some read of the page has found no majority, so that its data is from this node's copy, or missing. */
 export const showsLocalReads = () => [...loaders].some(loader => loader.local);
 
 /**
@@ -69,7 +69,7 @@ export function useLoaded(load, inputs, everyMs) {
       if (own !== attempts || !loaders.has(loader)) return;
       const {status, code} = error instanceof Refused ? error : {status: undefined, code: undefined};
       const passes = status !== undefined && (status === 0 || status === 429 || status >= 500);
-      if (!passes) loader.local = local;
+      if (!passes || code === "no_quorum") loader.local = local || passes;
       setResult((/** @type {{id: string, data?: T}} */ last) => ({
         id,
         data: passes && last.id === id ? last.data : data,

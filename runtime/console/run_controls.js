@@ -10,6 +10,7 @@ import {Refused} from "./node.js";
 import {Opener} from "./opener.js";
 import {go} from "./place.js";
 import {may} from "./rights.js";
+import {hasUnappliedFilter} from "./run_filters.js";
 import {statusText} from "./run_list.js";
 import {readRuns, searchText} from "./run_search.js";
 import {isShown, keyInUrl, mayAt, targetText, workflowPath} from "./targets.js";
@@ -99,6 +100,7 @@ function controlDialog(control, workflow, shown) {
     async run(form, request) {
       const run = await sendControl(control, workflow, key, request, form);
       if (verb === "Retry" && run?.status === "stopped") return `The run has stopped again. ${run.reason ?? ""}`;
+      if (verb === "Retry" && run?.status === "running") return "The run was retried. It stops again if the cause remains.";
       if (run && verb !== "Erase") return `The status of the run is now “${statusText(run)}”.`;
       if (!request.stopped && isShown("workflow", workflow)) go({run: ""});
       return "The run is erased.";
@@ -130,6 +132,11 @@ const controlAllDialog = (control, workflow, search) =>
       ),
   });
 
+const unappliedDialog = {
+  title: "A filter is not applied yet",
+  children: html`<p>Press Add for an attribute, and complete a date with its time. Or clear those fields.</p>`,
+};
+
 /** @param {{workflow: Workflow, run: Run}} props */
 export const RunControls = ({workflow, run}) =>
   controls
@@ -148,5 +155,6 @@ export const AllRunsControls = ({workflow, search}) =>
     )
     .map(
       control =>
-        html`<${Opener} key=${control.verb} text="${control.verb} all" dialog=${() => controlAllDialog(control, workflow, search)} />`,
+        html`<${Opener} key=${control.verb} text="${control.verb} all"
+          dialog=${() => (hasUnappliedFilter() ? unappliedDialog : controlAllDialog(control, workflow, search))} />`,
     );

@@ -5,9 +5,9 @@ import {html, useState} from "./preact-htm.js";
 import {Field, Whole} from "./controls.js";
 import {number} from "./format.js";
 import {pollMs, useLoaded} from "./loading.js";
-import {Filter, go, linkWith} from "./place.js";
+import {Filter, go, linkWith, place} from "./place.js";
 import {attributeField, filterQuery, statuses} from "./run_search.js";
-import {workflowPath} from "./targets.js";
+import {mayAt, workflowPath} from "./targets.js";
 
 /** @typedef {import("./run_search.js").Search} Search */
 /** @typedef {import("./schema_inputs.js").Input} Input */
@@ -24,7 +24,7 @@ const orders = [
 
 /** @param {number} [ms] */
 const localTime = ms =>
-  ms === undefined ? "" : new Date(ms - 60_000 * new Date(ms).getTimezoneOffset()).toISOString().slice(0, 19);
+  ms === undefined || Number.isNaN(ms) ? "" : new Date(ms - 60_000 * new Date(ms).getTimezoneOffset()).toISOString().slice(0, 19);
 
 /**
  * The URL has the time in UTC, so that it means the same in another time zone.
@@ -47,6 +47,13 @@ function TimeFilter({name, label, ms}) {
     <input type="datetime-local" name=${name} max="9999-12-31T23:59" ref=${show} onChange=${change} />
   </label>`;
 }
+
+/** Whether a field shows a condition that the search lacks. */
+export const hasUnappliedFilter = () =>
+  [...document.querySelectorAll(/** @type {"input"} */ (".filters input"))].some(
+    ({name, value, form, validity}) =>
+      validity.badInput || (form && value !== "") || (name === "prefix" && value !== (place().prefix ?? "")),
+  );
 
 /** @param {{search: Search}} props */
 export function RunFilters({search}) {
@@ -88,7 +95,7 @@ export function RunFilters({search}) {
 
 /** @param {{workflow: import("./run_search.js").Workflow, search: Search}} props */
 export function StatusLinks({workflow, search}) {
-  const path = `${workflowPath(workflow)}/count?${filterQuery(search)}${search.order === "ended" ? "&order=ended" : ""}`;
+  const path = `${workflowPath(workflow)}/count?${filterQuery(search)}`;
   const [costlyPath, setCostlyPath] = useState("");
   const isCostly = costlyPath === path;
   /** @param {import("./loading.js").Read} read */
@@ -109,7 +116,7 @@ export function StatusLinks({workflow, search}) {
   const consequence = lacksIndex(code) ? "For now, runs can be listed only by key." : "The runs cannot be counted.";
   return html`<nav class="chips" id="statuses" aria-label="Status">
       ${link("", "all", counts?.count)} ${statuses.map(status => link(status, status, counts?.statuses?.[status]))}
-      ${link("overdue", "with an overdue task")}
+      ${mayAt("read", workflow, {allKeys: true, message: null}) && link("overdue", "with an overdue task")}
     </nav>
     ${failed && html`<p class="dim" id="no-counts">${consequence} ${failed}</p>`}`;
 }

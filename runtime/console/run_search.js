@@ -36,17 +36,18 @@ export const parseRun = text => ({
   attributes: JSON.parse(text).attributes,
 });
 
-/** @param {string} [text] */
-function timeIn(text) {
-  const ms = Date.parse(text ?? "");
-  return Number.isNaN(ms) ? undefined : Math.max(0, ms);
-}
+/**
+ * A text that is no time gives NaN, which the node refuses. Leaving it out would select more runs.
+ * @param {string} [text]
+ */
+const timeIn = text => (text ? Math.max(0, Date.parse(text)) : undefined);
 
 /** @type {(fields: Record<string, string | undefined>) => Search} */
 export const searchIn = fields => ({
   status: fields.status ?? "",
   prefix: parseKey(fields.prefix ?? ""),
-  order: fields.order ?? "started",
+  // The runs with tasks have an index of their own, which is ordered by key.
+  order: fields.order ?? (fields.status === "overdue" ? "key" : "started"),
   since: timeIn(fields.since),
   until: timeIn(fields.until),
   attributes: Object.entries(fields).flatMap(([name, value = ""]) =>
@@ -70,7 +71,8 @@ export function filterQuery({prefix, order, since, until, attributes}) {
   const time = order === "ended" ? "ended" : "started";
   const parameters = [
     `prefix=${percentEncoded(prefix)}`,
-    since !== undefined && `${time}_from_ms=${since}`,
+    // A count has no order, so the range leaves out the runs without an end.
+    (since !== undefined || order === "ended") && `${time}_from_ms=${since ?? 0}`,
     until !== undefined && `${time}_before_ms=${until}`,
     ...attributes.map(pair => attributeField + pair.map(text => percentEncoded(encode(text))).join("=")),
   ];

@@ -12,7 +12,7 @@ from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from urllib.parse import quote
 
-from run import control_server
+from control_server import control_server
 
 HERE = Path(__file__).resolve().parent
 SETTINGS = 'keyspaces = [{ name = "chat", shards = 1, machine = "services" }]\nallowed-origins = ["%s"]'

@@ -25,6 +25,8 @@ export async function interceptNetwork(page) {
       return ["fulfillRequest", {responseCode: 200, body, responseHeaders: [{name: "Content-Type", value: type}]}];
     // The page keeps the node's headers, with the security policy.
     if (body && responseStatusCode === 200) return ["fulfillRequest", {responseCode: 200, body, responseHeaders}];
+    // A rule for "/actors" is not meant for the script actors.js.
+    if (type) return ["continueRequest", {}];
     const rule = [...rules].find(one => one.isResponse === isResponse && url.includes(one.part) && (one.method ?? method) === method);
     if (rule?.once) rules.delete(rule);
     return rule ? ["failRequest", {errorReason: "ConnectionReset"}] : ["continueRequest", {}];

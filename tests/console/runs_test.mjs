@@ -68,6 +68,21 @@ export default async function (tools) {
     await fitsPhone();
     await show(`${view}&order=ended`);
     await shows(["o18"]);
+    await counts("running", 0);
+  });
+  await step("no action on all runs begins while a filter is typed but not applied, or is unreadable", async () => {
+    await show(`${view}&status=running`);
+    await page.locator("[name=attribute]").fill("tenant");
+    await tools.press("Cancel all…");
+    await seen("dialog[open]", "A filter is not applied yet");
+    await tools.press("Close");
+    await tools.refusing(async () => {
+      await show(`${view}&since=junk`);
+      await seen("#runs", "must be a time");
+      await show(view);
+      await seen("#runs tbody", "o");
+    });
+    await page.locator("[name=attribute]").fill("");
   });
   await step("a time range is typed in the local time zone, and is in the URL as UTC", async () => {
     await page.emulateTimezone("Asia/Tokyo");

@@ -153,7 +153,7 @@ export default async function (tools) {
     await cluster.ask("POST", "/keyspaces/trips/actors/stock/Restock", {item: "lamp", amount: 1});
     await open("Retry…", "#run");
     await submit();
-    await done("The status of the run is now “running”.");
+    await done("The run was retried. It stops again if the cause remains.");
     await seen("#run .facts div", "Status textunpaid");
   });
   await step("a cancelled run that is stopped says so, warns before a retry, and can be terminated", async () => {

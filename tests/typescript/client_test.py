@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 
 from cluster import BUILD, ROOT, Cluster, wait_until
-from nodes import control_server
+from control_server import control_server
 from projects import run, succeed, user_project
 
 PROGRAMS = BUILD / "tests/scenarios/actor_node"
