@@ -23,7 +23,8 @@ OFFERS_OPEN_MAX = 20_000
 
 
 def keyspace_setting(shards: int, replicas: int = 3) -> str:
-    return f'keyspaces = [{{ name = "jobs", shards = {shards}, replicas = {replicas}, machine = "services" }}]'
+    size = f"shards = {shards}, replicas = {replicas}"
+    return f'keyspaces = [{{ name = "jobs", {size}, machine = "services" }}]'
 
 
 def peer_addresses(nodes: list[Node]) -> str:
