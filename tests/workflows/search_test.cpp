@@ -95,17 +95,21 @@ TEST_CASE("a start is rejected if its run exceeds a limit of attributes") {
   CHECK(o.show("many").attributes.size() == 8);
 }
 
-TEST_CASE("a task's token with any one character changed names no other task, and one of 0.6.0 is valid") {
+TEST_CASE("a task's token with any one character changed names no other task, and one of 0.6.0 stays") {
   quorate::effect_wire::Event task;
   task.mutable_from()->set_actor("script");
   task.mutable_from()->set_key("order 1");
   task.mutable_task()->set_result_type("int64");
   task.mutable_task()->mutable_ticket()->set_run(0x1234'5678'9abc'def0);
   task.mutable_task()->mutable_ticket()->set_step(3);
+  const auto of_earlier_release = quorate::encoding::to_base64(task.SerializeAsString());
+  CHECK(quorate::task_token(task) == of_earlier_release);
+  CHECK(quorate::parse_task_token("script", of_earlier_release));
+
+  task.mutable_task()->mutable_ticket()->set_first_digest(77);
   const auto bytes = task.SerializeAsString();
   const auto token = quorate::task_token(task);
   CHECK(quorate::parse_task_token("script", token).value().SerializeAsString() == bytes);
-  CHECK(quorate::parse_task_token("script", quorate::encoding::to_base64(bytes)));
   for (std::size_t at = 0; at < token.size(); ++at)
     for (char letter = '+'; letter <= 'z'; ++letter) {
       auto changed = token;

@@ -35,13 +35,14 @@ bool is_query_of_queue(const actor_envelope& query) {
   return query.message_name == workflow_messages::show && is_queue_message(query.message);
 }
 
-/// A token is an Event with only the run and the task. Its position is a checksum, which the tokens of 0.6.0 lack.
-std::string token_bytes(const effect_wire::Event& event, bool has_checksum) {
+/// A token is an Event with only the run and the task. Its position is a checksum, unless the run began below feature level 10,
+/// whose tasks keep the tokens that workers already have.
+std::string token_bytes(const effect_wire::Event& event) {
   effect_wire::Event token;
   token.mutable_from()->set_actor(event.from().actor());
   token.mutable_from()->set_key(event.from().key());
   *token.mutable_task() = event.task();
-  if (has_checksum)
+  if (event.task().ticket().first_digest() != 0)
     token.set_position(crc32c(token.SerializeAsString()));
   return token.SerializeAsString();
 }
@@ -154,14 +155,14 @@ std::optional<workflow_wire::TaskState> task_state_in(std::string_view response)
 }
 
 std::string task_token(const effect_wire::Event& event) {
-  return encoding::to_base64(token_bytes(event, true));
+  return encoding::to_base64(token_bytes(event));
 }
 
 std::optional<effect_wire::Event> parse_task_token(std::string_view workflow, std::string_view token) {
   const auto bytes = encoding::from_base64(token);
   effect_wire::Event event;
   if (!bytes || !event.ParseFromString(*bytes) || !event.task().has_ticket() ||
-      event.from().actor() != workflow || *bytes != token_bytes(event, event.position() != 0))
+      event.from().actor() != workflow || *bytes != token_bytes(event))
     return std::nullopt;
   event.clear_position();
   return event;
