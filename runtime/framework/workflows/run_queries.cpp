@@ -39,11 +39,13 @@ void add_journal(workflow_wire::Report& report, const run_store& stored) {
   report.mutable_journal()->set_input(std::string{journal.input()});
   for (std::uint32_t position = 0; position < stored.run().steps(); ++position)
     *report.mutable_journal()->add_steps() = journal.state_at(position);
+  // Until then, all members must give the response of the last release.
+  const auto tasks_max = level_for_queries(stored.call().rows) >= run_search_level ? shown_tasks_max : 0;
   stored.for_each_open_step([&](const workflow_wire::Step& step) {
     for (int item = 0; item < step.items_size(); ++item) {
       if (step.items(item).done())
         continue;
-      if (step.kind() == workflow_wire::Step::PERFORM && report.tasks_size() < shown_tasks_max)
+      if (step.kind() == workflow_wire::Step::PERFORM && report.tasks_size() < tasks_max)
         *report.add_tasks() = stored.ticket_of(step, item);
       if (!step.items(item).has_progress())
         continue;
