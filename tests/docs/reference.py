@@ -41,6 +41,9 @@ def cli_interface(program: Path, *words: str) -> set[str]:
 
 def check_cli(page: str, interface: set[str]) -> list[str]:
     documented = set(re.findall(r"\| `(QUORATE_\w+)` \|", page))
+    # A row such as `NAME = [--a] [--b]` defines the options that [NAME] stands for in others.
+    for name, options in re.findall(r"^\| `([A-Z]+) = ([^`]+)`", page, re.MULTILINE):
+        page = page.replace(f"`{name} = {options}`", "").replace(f"[{name}]", options)
     for term in table_terms(page):
         match = re.match(r"quorate( [a-z][\w-]*)*", term)
         command = match[0] if match else "quorate"
