@@ -4,6 +4,10 @@ add_executable(node_runtime main.cpp)
 target_link_libraries(node_runtime PRIVATE quorate::fast_node quorate::program_core)
 # No library calls the program's copy of RocksDB, whose exported names alone take a megabyte.
 target_link_options(node_runtime PRIVATE LINKER:--exclude-libs,librocksdb.a,--gc-sections)
+# Folding equal inline functions saves another. This program has no user's code, which might compare their addresses.
+if(QUORATE_HAVE_LLD AND NOT QUORATE_OPTIMIZE_STAGE)
+  target_link_options(node_runtime PRIVATE LINKER:--icf=all)
+endif()
 install(TARGETS node_runtime RUNTIME DESTINATION bin COMPONENT node)
 # Under this name it takes etcd's flags. The link is not on the PATH, where it would replace an installed etcd unasked.
 file(MAKE_DIRECTORY "${CMAKE_CURRENT_BINARY_DIR}/installed")
