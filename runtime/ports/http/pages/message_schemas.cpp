@@ -123,6 +123,7 @@ openapi_json message_schemas::of_row(const std::string& actor, const detail::sto
   add_property(row, "name", enum_schema({stored.name}), true);
   add_property(row, "version", basic_schema("string"), true);
   std::vector<openapi_json> parts;
+  parts.reserve(stored.key.size());
   for (const auto& part : stored.key)
     parts.push_back(part.is_string
                         ? basic_schema("string")

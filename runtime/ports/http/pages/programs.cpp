@@ -18,14 +18,14 @@ http_answer without_programs() {
 }
 
 /// `target` makes another node do the same.
-page_result pass_to_replicas(const program_request& request, std::string target, const page_request& asked,
-                             const edge_backend& node) {
+page_result pass_to_replicas(const program_request& request, const std::string& target,
+                             const page_request& asked, const edge_backend& node) {
   auto is_for_all = false;
   if (const auto wrong = asked.query.read_flag("all_nodes", is_for_all))
     return bad_parameter(*wrong);
   const auto pass_on = [request, admin = node.admin] { admin->repair_programs(request); };
   if (is_for_all)
-    return relay_to_others(std::move(target), pass_on, asked, node);
+    return relay_to_others(target, pass_on, asked, node);
   pass_on();
   return http_answer{.body = R"({"status":"success"})"};
 }

@@ -40,8 +40,8 @@ std::optional<page_result> survey_if_asked(survey_topic topic, const page_reques
   return survey_of(topic, asked, node);
 }
 
-page_result relay_to_others(std::string target, std::function<void()> execute_here, const page_request& asked,
-                            const edge_backend& node) {
+page_result relay_to_others(const std::string& target, const std::function<void()>& execute_here,
+                            const page_request& asked, const edge_backend& node) {
   const auto start = [=, surveys = node.surveys](const survey_client& client,
                                                  const survey_backend::callback& done) {
     surveys->relay(target, client, [=](const client_reply& reply) {

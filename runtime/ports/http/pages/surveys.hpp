@@ -17,7 +17,8 @@ namespace quorate::pages {
 
 /// Returns the request that sends a POST to `target` at the other nodes, and then calls `execute_here` on any thread.
 /// This node comes last because a request may end its process.
-[[nodiscard]] page_result relay_to_others(std::string target, std::function<void()> execute_here,
+[[nodiscard]] page_result relay_to_others(const std::string& target,
+                                          const std::function<void()>& execute_here,
                                           const page_request& asked, const edge_backend& node);
 
 }  // namespace quorate::pages

@@ -89,8 +89,10 @@ std::optional<std::string> read_times(const http_query& query, const std::string
 
 std::optional<std::string> read_order(const http_query& query, List& list) {
   const auto* name = query.find("order");
-  const auto index = name == nullptr ? std::ptrdiff_t{default_run_order(list)}
-                                     : std::ranges::find(run_order_names, *name) - run_order_names.begin();
+  list.set_order(default_run_order(list));
+  if (name == nullptr)
+    return std::nullopt;
+  const auto index = std::ranges::find(run_order_names, *name) - run_order_names.begin();
   if (index == List::Order_ARRAYSIZE)
     return "Unknown order " + in_quotes(*name) + "; use key, started or ended.";
   list.set_order(static_cast<List::Order>(index));
