@@ -27,7 +27,7 @@ WORKER_PROGRAM = """
 import os, signal, sys, time, quorate
 
 def handle(task):
-    print("begun", task.key, task.attempt, flush=True)
+    os.write(1, f"begun {task.key} {task.attempt}\\n".encode())  # `print` would mix the threads' words.
     while not os.path.exists("proceed"):
         time.sleep(0.05)
     return 100
