@@ -32,7 +32,7 @@ export async function create(request, kind, name, body) {
 }
 
 /**
- * Fails if somebody has deleted the user meanwhile. Unlike PATCH, this also works during an upgrade.
+ * Fails if the user was deleted meanwhile. Unlike PATCH, this also works during an upgrade.
  * @type {(request: Request, name: string, body: object) => Promise<unknown>}
  */
 const changeUser = (request, name, body) =>
